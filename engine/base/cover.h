@@ -20,7 +20,7 @@ struct CoverRow {
 };
 
 // clang-format off
-inline constexpr std::array<CoverRow, 71> kCovers = {{
+inline constexpr std::array<CoverRow, 73> kCovers = {{
     {"vote_not_ready", "a voter denies because it started a moment ago"},
     {"vote_old_ballot", "a voter denies a ballot that it promised to somebody, or a smaller one"},
     {"vote_stale_config", "a voter denies and tells of the shard's later primary (B11)"},
@@ -92,6 +92,8 @@ inline constexpr std::array<CoverRow, 71> kCovers = {{
     {"aof_cut_transaction", "an open transaction at the end of the log is cut off with its MULTI (B63)"},
     {"aof_write_failed", "a write of the append-only log fails, and is tried again"},
     {"aof_sync_failed", "a sync of the append-only log fails, and what it was to save is written again"},
+    {"aof_file_given_up", "a failing file of the append-only log is given up for a new base"},
+    {"acknowledged_before_applied", "a delayed replica acknowledges writes that it has only received"},
 }};
 // clang-format on
 

@@ -28,6 +28,9 @@ struct PersistenceStats {
   uint64_t last_load_keys_expired = 0;
   uint64_t last_load_keys_loaded = 0;
   persist::AofInfo aof;
+  std::string_view aof_off_by;  // an option; empty: the log is on
+  int64_t aside_files = 0;
+  int64_t aside_files_deleted = 0;
 };
 
 // An error's message is the reply, behind "ERR ".

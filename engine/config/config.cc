@@ -3,6 +3,7 @@
 #include "engine/base/check.h"
 #include "engine/base/glob.h"
 #include "engine/config/budget_plan.h"
+#include "engine/config/durability.h"
 #include "engine/config/node_timeout.h"
 #include "engine/config/words.h"
 
@@ -115,6 +116,7 @@ void Settle(Options& options) {
   if (options.maxmemory_percent != 0) {
     options.maxmemory = PercentOfMemory(options, options.maxmemory_percent);
   }
+  DecideDurability(options);
   if (!IsNodeTimeoutSet(options)) {
     options.cluster_node_timeout =
         HasShortNodeTimeout(options) ? kShortNodeTimeoutMs : kLongNodeTimeoutMs;

@@ -50,7 +50,7 @@ std::string Format(const Row& row, const Options& options);
 Reason Assign(const Row& row, Words words, Options& options, bool append = false);
 
 // Brings values that are hints, or depend on others, into their ranges (hz; databases in a
-// cluster; maxmemory as a percentage; an unset repl-backlog-size or cluster-node-timeout). Load and Set do so by themselves.
+// cluster; maxmemory as a percentage; an unset option whose default is derived). Load and Set do so by themselves.
 void Settle(Options& options);
 
 // Returns that share of the memory limit.

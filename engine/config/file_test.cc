@@ -62,6 +62,7 @@ TEST_F(ConfigFile, NothingGivenIsTheDefaults) {
   ASSERT_TRUE(config.ok());
   Options expected;
   expected.dir = "/work";
+  expected.appendonly = true;
   EXPECT_EQ(config->options, expected);
   EXPECT_EQ(config->file, "");
 }

@@ -1,6 +1,7 @@
 #include "engine/config/help.h"
 
 #include "engine/base/version.h"
+#include "engine/config/durability.h"
 #include "engine/config/rewrite.h"
 
 #include <fmt/format.h>
@@ -58,13 +59,20 @@ std::string Wrap(std::string_view text, std::string_view indent) {
   return lines;
 }
 
+Options DefaultsInCluster() {
+  Options options;
+  options.cluster_enabled = true;
+  DecideDurability(options);
+  return options;
+}
+
 std::string ConfigEntry(const Row& row) {
   std::string entry = "\n# " + Wrap(Doc(row), "# ");
   if (!row.alias.empty()) entry += fmt::format("# Also known as {}.\n", row.alias);
-  const std::vector<RewriteLine> lines = RewriteLines(row, Defaults());
+  const std::vector<RewriteLine> lines =
+      RewriteLines(row, row.derived() != nullptr ? DefaultsInCluster() : Defaults());
   // A line in the file would fix a default that depends on other options.
-  const auto* number = std::get_if<IntKind>(&row.kind);
-  if (number != nullptr && number->derived != nullptr) entry += "# ";
+  if (row.derived() != nullptr) entry += "# ";
   for (const RewriteLine& line : lines) {
     entry += fmt::format("{}{}\n", row.name, line.text.substr(row.FileName().size()));
   }

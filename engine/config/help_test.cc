@@ -28,7 +28,9 @@ TEST(DefaultFile, LoadsToTheDefaults) {
   command_line.from_stdin = true;
   const auto config = Load(command_line, DefaultFile(), FileAccess{});
   ASSERT_TRUE(config.ok()) << config.status();
-  EXPECT_EQ(*config, Config());
+  Config expected;
+  expected.options.appendonly = true;
+  EXPECT_EQ(*config, expected);
 }
 
 TEST(DefaultFile, LeavesDefaultsThatDependOnOtherOptionsUnset) {

@@ -117,6 +117,8 @@ struct ReplicaOf {
 
 // What an option was last given because the operator has not set it. It is unset while it still has this value.
 struct DerivedValue {
+  static constexpr int64_t kSet = INT64_MIN;  // no option has this value
+
   int64_t value = 0;
   // Options with equal values are equal, however they got them.
   bool operator==(const DerivedValue& /*other*/) const { return true; }

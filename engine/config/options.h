@@ -206,9 +206,12 @@ struct Options : DataOptions, ArchiveOptions {
   bool rdb_del_sync_files = false;
   bool rdb_save_incremental_fsync = false;
   SanitizePayload sanitize_dump_payload{};
+  int64_t aside_max_size = 0;  // bytes; 0: no limit
 
   // AppendLog
   bool appendonly = false;
+  DerivedValue appendonly_derived;
+  bool has_started = false;  // no option: the defaults of durability.h are final
   std::string appendfilename;
   std::string appenddirname;
   AppendSync appendfsync{};
@@ -251,6 +254,8 @@ struct Options : DataOptions, ArchiveOptions {
   int64_t min_replicas_to_write = 0;
   int64_t min_replicas_max_lag = 0;  // seconds
   PropagationError propagation_error_behavior{};
+  DerivedValue target_sync_replicas_derived;
+  bool is_sync_by_default = false;  // no option: as the start has decided (durability.h)
   int64_t min_sync_replicas = 0;
   bool sync_eligible = false;
   bool sync_unclean_recovery = false;

@@ -1,5 +1,6 @@
 #include "engine/config/rewrite.h"
 
+#include "engine/config/durability.h"
 #include "engine/config/foreign.h"
 #include "engine/config/words.h"
 
@@ -169,11 +170,13 @@ std::string Rewrite(std::string_view old_text, const Config& config,
                     const FileAccess* files) {
   Draft draft(old_text);
   const FileContents old = ContentsOf(old_text, config, files);
+  Options options = config.options;
+  PinChangedDefaults(options);
   for (const Row& row : OptionTable()) {
     if (IsS3Credential(row.name)) continue;
     const std::string name(row.name);
     const bool included = old.included.contains(row.name);
-    const std::vector<RewriteLine> lines = RewriteLines(row, config.options);
+    const std::vector<RewriteLine> lines = RewriteLines(row, options);
     const bool holds = lines == RewriteLines(row, old.options) && !old.wrong.contains(row.name) &&
                        !(row.name == "dir" && old.relative_dir);
     // Some forms are said even where the file says nothing and means the same; a cluster's file must
@@ -182,7 +185,7 @@ std::string Rewrite(std::string_view old_text, const Config& config,
     if (holds && (included || (draft.Has(name) ? !lines.empty() : !special))) continue;
     draft.MarkHandled(name);
     if (included) draft.DropBeforeIncludes(name);
-    for (const RewriteLine& line : included ? OverridingLines(row, config.options) : lines) {
+    for (const RewriteLine& line : included ? OverridingLines(row, options) : lines) {
       draft.Put(name, line);
     }
   }

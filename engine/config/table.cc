@@ -434,6 +434,7 @@ constexpr Row kTable[] = {
 
     {"save", "", kMulti, Special(kSaveForm, "3600 1 300 100 60 10000"), E::kNone, G::kSnapshots, "When to take a snapshot: pairs of seconds and changes; empty: never."},
     {"dbfilename", "", kProtected, Text(&O::dbfilename, "dump.rdb", CheckDbFilename), E::kNone, G::kSnapshots, "Name of the snapshot, in dir."},
+    {"aside-max-size", "", kMutable, Bytes(&O::aside_max_size, kGb, 0, kLongMax), E::kNone, G::kSnapshots, "Disk space for the files named *.aside-*. Beyond it, a new one deletes earlier ones, except the first and the largest; 0: no limit."},
     {"stop-writes-on-bgsave-error", "", kMutable, Bool(&O::stop_writes_on_bgsave_error, true), E::kNone, G::kSnapshots, "Refuse writes after a failed snapshot, until one succeeds."},
     {"rdbcompression", "", kMutable, Enum<&O::rdbcompression>(kCompressions, Compression::kYes), E::kNone, G::kSnapshots, "Compress strings in snapshots and DUMP payloads. norn writes LZF for every value but no; it reads files of lz4 and zstd too."},
     {"forkless-infrastructure-enabled", "", kFixed | kUnused, Bool(&O::forkless_infrastructure_enabled, false), E::kNone, G::kSnapshots, "Allow snapshots without a fork; norn never forks."},
@@ -445,7 +446,7 @@ constexpr Row kTable[] = {
     {"rdb-save-incremental-fsync", "", kMutable, Bool(&O::rdb_save_incremental_fsync, true), E::kNone, G::kSnapshots, "Sync a snapshot in pieces while it is written."},
     {"sanitize-dump-payload", "", kUnused, Enum<&O::sanitize_dump_payload>(kSanitizes, SanitizePayload::kNo), E::kNone, G::kSnapshots, "Check payloads deeply on RESTORE and on loading: no, yes or clients."},
 
-    {"appendonly", "", kDenyLoading, Bool(&O::appendonly, false), E::kAppendOnly, G::kAppendLog, "Log every write to disk."},
+    {"appendonly", "", kDenyLoading, BoolKind{&O::appendonly, false, &O::appendonly_derived}, E::kAppendOnly, G::kAppendLog, "Log every write to disk. Unless it is set, it is no if maxmemory-policy is allkeys-*, or if save, dbfilename or stop-writes-on-bgsave-error differs from its default at the start."},
     {"appendfilename", "", kFixed, Text(&O::appendfilename, "appendonly.aof", CheckAppendFilename), E::kNone, G::kAppendLog, "First part of the append-only log's file names."},
     {"appenddirname", "", kFixed, Text(&O::appenddirname, "appendonlydir", CheckAppendDirname), E::kNone, G::kAppendLog, "Folder of the append-only log, in dir."},
     {"appendfsync", "", kMutable, Enum<&O::appendfsync>(kAppendSyncs, AppendSync::kEverySecond), E::kAppendSync, G::kAppendLog, "When the append-only log is synced: everysec, always (before the reply) or no (the kernel decides)."},
@@ -513,10 +514,10 @@ constexpr Row kTable[] = {
     {"dual-channel-replication-enabled", "", kMutable, Bool(&O::dual_channel_replication_enabled, false), E::kNone, G::kReplication, "Send a full copy and concurrent writes over separate connections."},
     {"min-replicas-to-write", "min-slaves-to-write", kShared, Int(&O::min_replicas_to_write, 0, 0, kIntMax), E::kReplicas, G::kReplication, "Refuse writes with fewer good replicas than this; 0: never."},
     {"min-replicas-max-lag", "min-slaves-max-lag", kShared, Int(&O::min_replicas_max_lag, 10, 0, kIntMax), E::kReplicas, G::kReplication, "Seconds since its last acknowledgement up to which a replica is good."},
-    {"target-sync-replicas", "", kShared, Int(&O::target_sync_replicas, 0, -1, kIntMax), E::kCluster, G::kReplication, "In a cluster, answer a write only when this many replicas have it; 0: off, -1: all that are eligible. Set it on every node."},
+    {"target-sync-replicas", "", kShared | kVolatile, IntKind{&O::target_sync_replicas, 0, -1, kIntMax, Unit::kNone, &O::target_sync_replicas_derived}, E::kCluster, G::kReplication, "In a cluster, answer a write only when this many replicas have it; 0: off, -1: all that are eligible. Unless it is set, it is 0 in a cache, with cluster-replica-validity-factor 0, and beside a node that is older than 0.8.0."},
     {"min-sync-replicas", "", kShared, Int(&O::min_sync_replicas, 0, 0, kIntMax), E::kCluster, G::kReplication, "Refuse writes with fewer synchronous replicas than this; 0: a primary may continue alone."},
     {"sync-eligible", "", kMutable, Bool(&O::sync_eligible, true), E::kNone, G::kReplication, "This replica may join the in-sync set; no: it never slows a write, and is not elected."},
-    {"sync-unclean-recovery", "", kMutable, Bool(&O::sync_unclean_recovery, false), E::kCluster, G::kReplication, "When no member of the in-sync set can prove that it has all writes, the furthest node takes over once all have reported; writes may be lost."},
+    {"sync-unclean-recovery", "", kMutable, Bool(&O::sync_unclean_recovery, true), E::kCluster, G::kReplication, "When no member of the in-sync set can prove that it has all writes, the furthest node takes over once all members of the set have reported; no: the shard waits for an operator."},
     {"durability-max-lag", "", kShared, Int(&O::durability_max_lag, 0, 0, 86400), E::kCluster, G::kReplication, "Answer writes at once, but refuse new ones while a member of the in-sync set is this many seconds behind; 0: every reply waits for the commit."},
     {"propagation-error-behavior", "", kMutable, Enum<&O::propagation_error_behavior>(kPropagationErrors, PropagationError::kIgnore), E::kNone, G::kReplication, "What a replica does when it cannot apply a write: ignore fetches a new copy, or keeps the link down until REPLICAOF is sent again (INFO has master_link_error); panic and panic-on-replicas end the process."},
 

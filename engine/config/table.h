@@ -88,6 +88,7 @@ using Reason = std::string;
 struct BoolKind {
   bool Options::*field;
   bool initial;
+  DerivedValue Options::*derived = nullptr;  // as in IntKind
 };
 
 enum class Unit : uint8_t { kNone, kBytes, kBytesOrPercent, kOctal };
@@ -97,7 +98,7 @@ struct IntKind {
   int64_t Options::*field;
   int64_t initial, min, max;
   Unit unit;
-  // Not null: until the option is set, Settle derives its value from others, and keeps a copy here. Requires min >= 0.
+  // Not null: until the option is set, Settle derives its value from others, and keeps a copy here.
   DerivedValue Options::*derived = nullptr;
 };
 
@@ -162,6 +163,12 @@ struct Row {
   bool Has(uint32_t flag) const { return (flags & flag) != 0; }
   // The name that CONFIG REWRITE writes.
   std::string_view FileName() const { return Has(kOldName) ? alias : name; }
+  // Null unless its default follows from other options.
+  DerivedValue Options::*derived() const {
+    if (const auto* flag = std::get_if<BoolKind>(&kind)) return flag->derived;
+    const auto* number = std::get_if<IntKind>(&kind);
+    return number != nullptr ? number->derived : nullptr;
+  }
 };
 
 // All rows, grouped, in the order of --print-config.

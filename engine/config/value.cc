@@ -236,9 +236,7 @@ Reason Assign(const Row& row, Words words, Options& options, bool append) {
       return ParseBool(words[0], options.*kind.field);
     }
     Reason operator()(const IntKind& kind) const {
-      Reason reason = ParseInt(kind, words[0], options.*kind.field);
-      if (reason.empty() && kind.derived != nullptr) options.*kind.derived = {-1};
-      return reason;
+      return ParseInt(kind, words[0], options.*kind.field);
     }
     Reason operator()(const UintKind& kind) const { return AssignUint(kind, words[0], options); }
     Reason operator()(const TextKind& kind) const { return AssignText(kind, words[0], options); }
@@ -246,7 +244,9 @@ Reason Assign(const Row& row, Words words, Options& options, bool append) {
     Reason operator()(const SpecialKind& kind) const { return kind.set(options, words, append); }
   };
   if (!row.Has(kMulti) && words.size() != 1) return "wrong number of arguments";
-  return std::visit(Setter{words, options, append}, row.kind);
+  Reason reason = std::visit(Setter{words, options, append}, row.kind);
+  if (reason.empty() && row.derived() != nullptr) options.*row.derived() = {DerivedValue::kSet};
+  return reason;
 }
 
 std::vector<RewriteLine> RewriteLines(const Row& row, const Options& options) {
@@ -258,10 +258,12 @@ std::vector<RewriteLine> RewriteLines(const Row& row, const Options& options) {
   if (size != nullptr && size->percent != nullptr && options.*size->percent != 0) {
     return {{fmt::format("{} {}%", row.FileName(), options.*size->percent), true}};
   }
-  const auto* number = std::get_if<IntKind>(&row.kind);
-  if (number != nullptr && number->derived != nullptr) {
+  if (row.derived() != nullptr) {
+    const auto* number = std::get_if<IntKind>(&row.kind);
+    const int64_t value =
+        number != nullptr ? options.*number->field : options.*std::get<BoolKind>(row.kind).field;
     return {{fmt::format("{} {}", row.FileName(), FileForm(row, options)),
-             options.*number->field != (options.*number->derived).value}};
+             value != (options.*row.derived()).value}};
   }
   const std::string value = Format(row, options);
   const auto* text = std::get_if<TextKind>(&row.kind);

@@ -245,7 +245,8 @@ void Dispatcher::AdmitAndRun(PreparedCommand& prepared, Session& session, ReplyW
   if (!prepared.refused) {
     const CommandSpec& spec = *prepared.ref.spec;
     session.last_command = &spec;
-    session.wrote |= Reaches(spec) || spec.placement == Placement::kDispatcher;
+    session.wrote |=
+        AwaitsLog(prepared.ref, state_.ReadsAwaitLog()) || spec.placement == Placement::kDispatcher;
     result = GateResult::kRun;
     if (gate_.MayWait(prepared.ref, session)) {
       result = gate_.Admit(prepared, behind_.size(), session, *sink_);

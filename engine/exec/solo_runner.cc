@@ -326,7 +326,7 @@ void SoloRunner::AwaitBlocked(BlockedCommand& blocked, Session& session, ReplyWr
 void SoloRunner::ReplyToBlocked(const BlockedCommand& blocked, Session& session,
                                 ReplyWriter& reply) {
   const CommandRef& command = blocked.command();
-  session.wrote |= Reaches(*command.spec);
+  session.wrote |= AwaitsLog(command, state_.ReadsAwaitLog());
   if (GivesBackBlocked(blocked)) return;
   if (blocked.served()) return reply.Raw(blocked.reply());
   switch (blocked.end()) {

@@ -64,8 +64,11 @@ void Balancer::Sample(const ExecutorState& state, Instant now) {
   if (state.index == 0) DecideOffload(FreshFrom(state, now));
   lane.plan_id = static_cast<uint64_t>(now.ns) * lanes_.size() + state.index;
   lane.credit = kFirstCredit;
-  if (lane.load.steady || lane.load.now >= kOverload)
-    lane.plan = PlanMoves(AllLoads(FreshFrom(state, now)), state.index);
+  const uint32_t first = FirstExecutor(state);
+  if (state.index < first || !(lane.load.steady || lane.load.now >= kOverload)) return;
+  const std::vector<ExecutorLoad> loads = AllLoads(FreshFrom(state, now));
+  lane.plan = PlanMoves(std::span(loads).subspan(first), state.index - first);
+  lane.plan.to += first;
 }
 
 std::vector<ExecutorLoad> Balancer::AllLoads(Instant fresh_from) {
@@ -77,18 +80,20 @@ std::vector<ExecutorLoad> Balancer::AllLoads(Instant fresh_from) {
 
 Balancer::Placement Balancer::Place(const ExecutorState& state, bool tls) {
   CHECK(state.index == 0);
-  const uint32_t home = ChooseHome();
+  const uint32_t first = FirstExecutor(state);
+  const uint32_t home = ChooseHome(first);
   lanes_[home].residents.Add(executor_, 1);
   if (!Balances(state)) return {.executor = home, .home = home};
-  const uint32_t executor = PlanPlacement(AllLoads(FreshFrom(state, state.env.clock().Now())));
+  const std::vector<ExecutorLoad> loads = AllLoads(FreshFrom(state, state.env.clock().Now()));
+  const uint32_t executor = first + PlanPlacement(std::span(loads).subspan(first));
   lanes_[executor].expected.Add(executor_, kConnectionLoad + (tls ? kHandshakeLoad : 0));
   return {.executor = executor, .home = home};
 }
 
-uint32_t Balancer::ChooseHome() {
-  uint32_t home = 0;
+uint32_t Balancer::ChooseHome(uint32_t first) {
+  uint32_t home = first;
   uint64_t fewest = UINT64_MAX;
-  for (uint32_t i = 0; i < lanes_.size(); ++i) {
+  for (uint32_t i = first; i < lanes_.size(); ++i) {
     const uint64_t residents = lanes_[i].residents.Load(executor_);
     if (residents < fewest) home = i;
     fewest = std::min(fewest, residents);
@@ -136,7 +141,7 @@ void Balancer::Rest(const ExecutorState& state, Instant until) {
 void Balancer::FavorBatches(const ExecutorState& state) {
   const config::Options& options = state.options();
   if (meter_ == nullptr || options.io_threads_always_active) return;
-  if (options.target_sync_replicas == 0) meter_->FavorBatches();
+  meter_->FavorBatches();
 }
 
 void Balancer::Measure(Lane& lane, Instant now) {

@@ -36,6 +36,12 @@ class Balancer {
     uint32_t executor = 0;
     uint32_t home = 0;
   };
+  // Returns the first executor that serves clients. A synchronous replica keeps executor 0 free, so that a slow read delays no
+  // acknowledgement.
+  uint32_t FirstExecutor(const ExecutorState& state) const {
+    const bool is_awaited = state.condition.replica && state.options().target_sync_replicas != 0;
+    return is_awaited && lanes_.size() > 1 ? 1 : 0;
+  }
   // Chooses the executors for a new connection. Executor 0 only. NoteClosed must follow when that connection ends.
   Placement Place(const ExecutorState& state, bool tls);
   void NoteClosed(uint32_t executor, uint32_t home, Instant created);
@@ -87,7 +93,7 @@ class Balancer {
   bool Balances(const ExecutorState& state) const {
     return meter_ != nullptr && lanes_.size() > 1 && !state.options().io_threads_always_active;
   }
-  uint32_t ChooseHome();
+  uint32_t ChooseHome(uint32_t first);
   std::vector<ExecutorLoad> AllLoads(Instant fresh_from);
   void Measure(Lane& lane, Instant now);
   void Show(Lane& lane, Instant now);

@@ -33,6 +33,7 @@ NodeCondition ConditionPublisher::ConditionNow() {
 void ConditionPublisher::Publish() {
   const NodeCondition condition = ConditionNow();
   const bool logs_writes = persistence_.logs_writes();
+  persistence_.OnRole(condition.replica);
   if (on_role_ && condition.replica != told_replica_) {
     told_replica_ = condition.replica;
     on_role_(told_replica_);

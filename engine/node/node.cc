@@ -86,6 +86,7 @@ Node::Node(env::Env& env, config::Config config, HostFacts host)
       journal_(env.executor()) {
   config.options.usable_memory_bytes = env.Stats().total_memory_bytes;
   config::Settle(config.options);
+  config.options.has_started = true;
   const KeyMap key_map = MakeShards(config.options);
   MakeChannels(key_map);
   MakeExecutors(config, key_map);
@@ -268,6 +269,7 @@ absl::Status Node::Start() {
   node_replication_->StartLogPositions();
   answers_->Start();
   if (tier_worker_ != nullptr) tier_worker_->Start();
+  persistence_->FinishLoad();
   OnEveryExecutor(env_.executor(), executor_count(), [this](uint32_t i) {
     SpawnFiber(env_.executor(), [this, i] { crons_[i]->Run(); });
   });
@@ -382,6 +384,9 @@ void Node::ApplyToEngine(PerExecutor& here) {
   here.state.AdoptLogLevel();
   const config::Options& options = here.state.options();
   here.state.key_events.set_wanted(options.notify_keyspace_events);
+  here.state.syncs_before_reads = options.appendonly &&
+                                  options.appendfsync == config::AppendSync::kAlways &&
+                                  !here.state.waits_for_commits();
   here.state.scripts->SetInsecureApi(options.lua_enable_insecure_api);
   here.state.scripts->SetEvictableBytesMax(ScriptBytesMax(options));
   HotKeySampler::Configure(&here.state.hot_keys, options, here.state.index, env_.clock());
@@ -441,7 +446,7 @@ void Node::SetActiveExpire(bool on) {
 bool Node::HoldMessage(Session& session, const ChannelMessage& message) {
   ExecutorState& state = Here().state;
   if (state.event_hold == nullptr || session.from_primary) return false;
-  const bool announces = session.executing && state.waits_for_commits() && !session.skips_commits;
+  const bool announces = session.executing && state.holds_events() && !session.skips_commits;
   if (!announces && !state.HoldsMessageOf(session)) return false;
   session.held_message = ++state.messages_held;
   state.event_hold->Hold(message, session.held_message);

@@ -93,6 +93,8 @@ class Node : public NodeControl {
   void NoteReplicaOf(const config::ReplicaOf& primary) { config_->NoteReplicaOf(primary); }
   // The limit of the cgroup or machine has changed. Executor 0. Parks.
   void SetUsableMemory(uint64_t bytes) { config_->SetUsableMemory(bytes); }
+  // Switches an unset target-sync-replicas between 1 and 0, as CONFIG SET would. Executor 0. Parks.
+  void SetSyncDefault(bool on) { config_->SetSyncDefault(on); }
   ActiveDefrag& defrag() { return *defrag_; }
   // Filled in before the first connection.
   NodeParts& parts() { return parts_; }

@@ -5,6 +5,7 @@
 
 #include "engine/base/plain_text.h"
 #include "engine/base/status.h"
+#include "engine/config/durability.h"
 #include "engine/config/rewrite.h"
 #include "engine/exec/admit/routing.h"
 #include "engine/exec/memory/room.h"
@@ -152,6 +153,20 @@ void NodeConfig::SetUsableMemory(uint64_t bytes) {
     states_[0]->log.Notice("The usable memory has changed from {} to {} bytes; maxmemory is {}",
                            old_bytes, bytes, change->after.options.maxmemory);
   }
+  changing_ = false;
+  change_turn_.WakeOne();
+}
+
+void NodeConfig::SetSyncDefault(bool on) {
+  LockSet tokens(env_.executor(), states_[0]->partitions);  // first, as for CONFIG SET
+  tokens.Collect(EveryPartition(states_[0]->shard_count));
+  while (changing_) change_turn_.Wait(Instant::Never());
+  changing_ = true;
+  config::Config after = states_[0]->config;
+  const bool applies = config::FollowsSyncDefault(after.options);
+  after.options.target_sync_replicas = on ? 1 : 0;
+  after.options.target_sync_replicas_derived = {after.options.target_sync_replicas};
+  if (applies && ApplyEffect(config::Effect::kCluster, after).ok()) hooks_.adopt(after);
   changing_ = false;
   change_turn_.WakeOne();
 }

@@ -39,6 +39,8 @@ class NodeConfig {
   void NoteReplicaOf(const config::ReplicaOf& primary);
   // As Node::SetUsableMemory.
   void SetUsableMemory(uint64_t bytes);
+  // As Node::SetSyncDefault.
+  void SetSyncDefault(bool on);
 
  private:
   absl::Status SetAtZero(const std::vector<std::string_view>& pairs, bool by_local_client);

@@ -262,6 +262,10 @@ absl::Status NodeReplication::WriteSnapshot(
             fields.emplace_back("repl-stream-db", std::to_string(place.stream_db));
             fields.emplace_back("repl-id", place.id);
             fields.emplace_back("repl-offset", std::to_string(place.offset));
+            if (const Lineage& lineage = stream_->lineage(); lineage.second_end() >= 0) {
+              fields.emplace_back("norn-previous-id", lineage.id2());
+              fields.emplace_back("norn-previous-end", std::to_string(lineage.second_end()));
+            }
             if (const RedisSpans& spans = stream_->redis_spans();
                 spans.HasRedisFrom(place.offset)) {
               fields.emplace_back(persist::kRedisSpansField, spans.Text());

@@ -46,14 +46,14 @@ class NodeReplication : public ReplicationHost, private JournalListener, private
   SnapshotFields HistoryFields();
   // The node will follow somebody from the start, though `replicaof` does not say so. Before the data is read.
   void SetStartsAsReplica() { starts_as_replica_ = true; }
-  // For a cluster, which decides about the term history. Set them before the data is loaded.
+  // For a cluster, which decides about the term history. Set them before the data is loaded. Other nodes have only before_swap.
   struct TermHooks {
     // Returns the history of the data that the start has loaded. Never parks.
-    std::function<TermHistory(const LoadedFiles&)> of_files;
+    std::function<TermHistory(const LoadedFiles&)> of_files = nullptr;
     // Returns the history of a full sync. Never parks.
-    std::function<TermHistory(const persist::RdbInfo&)> of_copy;
+    std::function<TermHistory(const persist::RdbInfo&)> of_copy = nullptr;
     // A full sync is about to displace the data. An error drops it. Parks.
-    std::function<absl::Status(const persist::RdbInfo&)> before_swap;
+    std::function<absl::Status(const persist::RdbInfo&)> before_swap = nullptr;
   };
   void SetTermHooks(TermHooks hooks) { term_hooks_ = std::move(hooks); }
   // For dropping the data from memory, to make room for a full sync. Neither parks.

@@ -45,6 +45,13 @@ absl::Status AtomicFile::Write(std::string_view bytes) {
   return failure_;
 }
 
+absl::StatusOr<env::File*> AtomicFile::Flush() {
+  CHECK(file_ != nullptr);
+  if (failure_.ok()) failure_ = sink_.Flush();
+  if (!failure_.ok()) return failure_;
+  return file_.get();
+}
+
 absl::Status AtomicFile::FlushAndSync() {
   if (absl::Status flushed = sink_.Flush(); !flushed.ok()) return flushed;
   if (NORN_PLANTED("B41-switch")) return absl::OkStatus();

@@ -34,6 +34,8 @@ class AtomicFile : public ByteSink {
                                                             AtomicFileOptions options);
 
   absl::Status Write(std::string_view bytes) override;
+  // Returns the temporary file with all bytes so far, for reading.
+  absl::StatusOr<env::File*> Flush();
   // The file is at its path, for good, once this returns Ok. On an error the temporary file is removed; the path has the old
   // file, or, when only the last step failed (DataLoss), perhaps the new one.
   absl::Status Commit();

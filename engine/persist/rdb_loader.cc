@@ -67,6 +67,10 @@ absl::Status RdbLoader::OnAux(std::string_view key, std::string_view value) {
     info_.replication_id = value;
   } else if (key == "repl-offset") {
     info_.replication_offset = ParseInt64(value);
+  } else if (key == "norn-previous-id") {
+    info_.previous_id = value;
+  } else if (key == "norn-previous-end") {
+    info_.previous_end = ParseInt64(value);
   } else if (key == "repl-stream-db") {
     info_.replication_db = ParseInt64(value);
   } else if (key == kDivergedField) {

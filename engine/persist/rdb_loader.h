@@ -73,6 +73,9 @@ struct RdbInfo {
   std::string replication_id;
   std::optional<int64_t> replication_offset;
   std::optional<int64_t> replication_db;
+  // Of a full sync from norn: Lineage::id2 and second_end.
+  std::string previous_id;
+  std::optional<int64_t> previous_end;
   // Why the data is not that of the stream at that offset, as a value of kDivergedField; empty: it is.
   std::string diverged;
   // Which shard's data it is ("": no shard's any more); only files without `terms` need these two.

@@ -1,6 +1,7 @@
 #include "engine/replication/backlog.h"
 
 #include <algorithm>
+#include <array>
 #include <cstring>
 
 #include "engine/base/check.h"
@@ -123,6 +124,22 @@ const Backlog::Block& Backlog::BlockOf(StreamOffset offset) const {
                        [](StreamOffset at, const Block& block) { return at < block.at; });
   CHECK(behind != blocks_.begin());
   return *(behind - 1);
+}
+
+StreamOffset EndOfWrites(const Backlog& backlog, StreamOffset from, StreamOffset to) {
+  constexpr std::string_view kPing = "*1\r\n$4\r\nPING\r\n";
+  constexpr std::string_view kGetAck = "*3\r\n$8\r\nREPLCONF\r\n$6\r\nGETACK\r\n$1\r\n*\r\n";
+  const auto strip = [&](std::string_view command) {
+    std::array<char, kGetAck.size()> bytes{};
+    const StreamOffset at = to - std::ssize(command);
+    if (at < from || !backlog.Contains(at)) return false;
+    if (!std::string_view(bytes.data(), backlog.Read(at, bytes)).starts_with(command)) return false;
+    to = at;
+    return true;
+  };
+  while (strip(kPing) || strip(kGetAck)) {
+  }
+  return to - from <= std::ssize(kPing) ? from : to;  // no write is that short
 }
 
 }  // namespace norn

@@ -92,4 +92,7 @@ class Backlog {
   std::map<uint64_t, StreamOffset> holds_;
 };
 
+// Returns where the last write between the two offsets ends, or `from`. Bytes that have left the backlog count as writes.
+StreamOffset EndOfWrites(const Backlog& backlog, StreamOffset from, StreamOffset to);
+
 }  // namespace norn

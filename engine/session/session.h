@@ -156,7 +156,7 @@ struct Session {
       false;  // ASKING: the next command, or the transaction that it begins, was sent here by -ASK
   bool from_primary =
       false;  // repeats what a primary or a log did: nothing is refused, nothing expires by itself
-  bool wrote = false;         // ran a command that may have written since its replies last left
+  bool wrote = false;         // its unsent replies must wait for the log, as those of a write do
   bool wrote_before = false;  // ... and before that, since WAIT last asked how far
   int64_t write_offset = 0;   // of the replication stream, behind what it wrote before that
   ReplyMode reply_mode = ReplyMode::kOn;

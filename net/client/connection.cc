@@ -249,12 +249,15 @@ bool Connection::MayMove() const {
 std::optional<uint32_t> Connection::ChooseMove() {
   Balancer& balancer = client_.node.balancer();
   const uint32_t here = state().index;
-  if (session().replica == nullptr && !state().options().io_threads_always_active) {
+  const uint32_t first = balancer.FirstExecutor(state());
+  if (session().replica == nullptr && !state().options().io_threads_always_active &&
+      here >= first) {
     if (__builtin_expect(!balancer.has_plan(here), 1) || !MayMove()) return std::nullopt;
-    return balancer.Judge(here, session().created, &balance_);
+    const std::optional<uint32_t> to = balancer.Judge(here, session().created, &balance_);
+    return to >= first ? to : std::nullopt;
   }
-  const uint32_t fixed =
-      session().replica != nullptr ? balancer.FeedExecutor(state(), session().id) : home();
+  const uint32_t fixed = session().replica != nullptr ? balancer.FeedExecutor(state(), session().id)
+                                                      : std::max(home(), first);
   return fixed != here && MayMove() ? std::optional(fixed) : std::nullopt;
 }
 

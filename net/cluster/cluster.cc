@@ -266,7 +266,8 @@ cluster::DataFacts Cluster::StorageFacts() {
             .keeps_files = true,
             .disk_stalled_for = disk_watch_.StallOfLoad(persistence, Now()),
             .files_are_leftover = !persistence.keeps_files(),
-            .cannot_save = saver_.CannotSave()};
+            .cannot_save = saver_.CannotSave(),
+            .refuses_sync = sync_.by_default().IsRefused()};
   bool rebuilds = node_.state(0).indexes->Rebuilding();
   if (NORN_PLANTED("search-early-failover")) rebuilds = false;
   const bool exit_waits = member_ != nullptr && member_->view().self().is_primary() &&
@@ -289,7 +290,8 @@ cluster::DataFacts Cluster::StorageFacts() {
           .replica_gaps = terms_.replica_lags() + persistence.saves_cut(),
           .files_are_leftover = !persistence.keeps_files(),
           .thread_is_stuck = is_stuck,
-          .cannot_save = saver_.CannotSave()};
+          .cannot_save = saver_.CannotSave(),
+          .refuses_sync = sync_.by_default().IsRefused()};
 }
 
 void Cluster::StepSoon() {
@@ -313,6 +315,7 @@ void Cluster::RunClock() {
         actions_.FollowAtOtherPort();
         slot_orders_.TellOpenSlots();
         terms_.Tick(now);
+        sync_.by_default().Tick();
         plain_clients_.Tick(now);
         migrations_.Tick();
       }
@@ -585,7 +588,7 @@ std::string Cluster::Info() {
       return;
     }
     info = migrations_.Info() + flight_.Info() + logins_.Info(bus_.CountLinksToRenew());
-    info += discovery_.Info() + EndpointOnlyInfo();
+    info += discovery_.Info() + EndpointOnlyInfo() + sync_.by_default().Info();
     for (ClusterExtension* extension : extensions_) info += extension->ClusterInfoLines();
     info += fmt::format("cluster_replica_link_broken:{:d}\r\n",
                         member_->view().self().data.link_broken);
@@ -597,7 +600,8 @@ std::string Cluster::Info() {
         "cluster_data_term:{}\r\ncluster_data_offset:{}\r\ncluster_recovery_wait:{}\r\ncluster_"
         "disk_stalled:{:d}\r\ncluster_aside_files:{}\r\n",
         recovery.Position().reign, recovery.Position().offset, recovery.WaitName(),
-        recovery.State().disk_stalled || recovery.State().cannot_save, terms_.aside_files());
+        recovery.State().disk_stalled || recovery.State().cannot_save,
+        node_.replication_host().persistence().aside_files());
     info += node_.shared_config()->Info();
     if (options().cluster_single_shard) {
       info += fmt::format("cluster_single_shard:1\r\ncluster_follows_outside:{:d}\r\n",

@@ -131,7 +131,7 @@ class Cluster : public ClusterView,
   bool ChangesPrimary() const override { return actions_.ChangesPrimary(); }
   cluster::DataFacts StorageFacts() override;
   bool IsDataDropped() override { return node_.replication_host().data_dropped(); }
-  bool KeepsLog() override { return options().appendonly; }
+  bool KeepsLog() override { return node_.replication_host().persistence().uses_log(); }
   void RequestSave() override { node_.replication_host().persistence().RequestSave(); }
   void BeforeTerm(const cluster::ShardRecovery::Term& term) override { terms_.BeforeTerm(term); }
   void ApplyCommitRule(cluster::WriteFence& fence) override;

@@ -5,16 +5,12 @@
 #include <algorithm>
 
 #include "engine/cluster/file/norn_memory.h"
+#include "engine/config/durability.h"
 
 namespace norn::net {
 namespace {
 
 using FenceRefusal = cluster::WriteFence::Refusal;
-
-bool HasLiveSet(const cluster::NodesFile& file) {
-  const std::optional<cluster::NornMemory> memory = cluster::ParseNornMemory(file.norn);
-  return memory && memory->record.SetOf(file.Myself().shard_id).live();
-}
 
 // A failed member stays in the set until the voters have removed it, or for good if min-sync-replicas needs it.
 int64_t CountReplicasUp(const cluster::Topology& view, const cluster::SyncSet& set) {
@@ -27,8 +23,10 @@ int64_t CountReplicasUp(const cluster::Topology& view, const cluster::SyncSet& s
 }  // namespace
 
 absl::Status ClusterSync::Prepare(const std::optional<cluster::NodesFile>& file) {
+  const bool has_live_set = file && cluster::HasLiveSet(*file);
+  default_.Start(file, has_live_set);
   // With the option off, a node still needs its data id to end the set that its shard has.
-  const bool needed = context_.options().target_sync_replicas != 0 || (file && HasLiveSet(*file));
+  const bool needed = context_.options().target_sync_replicas != 0 || has_live_set;
   return needed ? context_.replication.sync().Enable(/*at_start=*/true) : absl::OkStatus();
 }
 
@@ -77,13 +75,20 @@ bool ClusterSync::PromisesCommits() {
 void ClusterSync::PublishCommitRule(cluster::WriteFence& fence) {
   SyncReplication& sync = context_.replication.sync();
   const bool promises = PromisesCommits();
+  // The default is about to end the set, so commands wait for that.
+  if (fence.refusal == FenceRefusal::kOldNodes && config::FollowsSyncDefault(context_.options()))
+    fence = {.until = Instant::Past(), .awaited_until = Instant::Never(), .reads = true};
   // A stall may end at any moment, so the writes that ran before it keep waiting.
   const bool holds =
       fence.refusal == FenceRefusal::kNone || fence.refusal == FenceRefusal::kStalled;
   const CommitGate::Mode mode = !promises ? CommitGate::Mode::kPasses
                                 : holds   ? CommitGate::Mode::kHolds
                                           : CommitGate::Mode::kRefuses;
-  sync.SetRule(context_.member->election().keeper().rule(), mode);
+  // The replies that a set has held leave when its primary has ended it.
+  const cluster::Election& election = context_.member->election();
+  const bool has_ended = context_.member->view().self().is_primary() && !election.KeepsSet() &&
+                         election.known_set().version != 0;
+  sync.SetRule(has_ended ? cluster::CommitRule{.commits = true} : election.keeper().rule(), mode);
   if (context_.options().durability_max_lag == 0 || !promises) return;
   if (fence.StopsCommits()) fence.refusal = FenceRefusal::kNone;
   if (fence.refusal == FenceRefusal::kNone && sync.lagging())
@@ -102,7 +107,11 @@ std::string_view ClusterSync::State(const cluster::WriteFence& fence) {
     case FenceRefusal::kFewReplicas:
       return "too-few-replicas";
     case FenceRefusal::kStalled:
-      return context_.member->election().keeper().asks() ? "no-quorum" : "too-few-replicas";
+      // Without a minimum, only the voters keep a silent replica in the set (S10 of sync_keeper.h).
+      return context_.member->election().keeper().asks() ||
+                     context_.options().min_sync_replicas == 0
+                 ? "no-quorum"
+                 : "too-few-replicas";
     case FenceRefusal::kLagging:
       return "lagging";
     case FenceRefusal::kNone:
@@ -119,13 +128,14 @@ std::string ClusterSync::Info(const cluster::WriteFence& fence) {
       election.keeper().serves() ? election.keeper().agreed() : election.known_set();
   const cluster::SyncMember self{context_.member->view().self().id,
                                  context_.replication.sync().data_id().value()};
+  const cluster::Topology& view = context_.member->view();
   const std::string_view state = State(fence);
-  const bool primary = context_.member->view().self().is_primary() && PromisesCommits();
+  const bool primary = view.self().is_primary() && PromisesCommits();
   return fmt::format(
       "sync_state:{}\r\nsync_writes_refused:{}\r\nsync_member:{}\r\nsync_replicas:{}\r\n"
-      "sync_set_version:{}\r\nsync_set:{}\r\n",
-      state, primary && state != "ok" ? 1 : 0, set.Has(self) ? 1 : 0,
-      CountReplicasUp(context_.member->view(), set), set.version, cluster::NodesText(set));
+      "sync_shard_replicas:{}\r\nsync_set_version:{}\r\nsync_set:{}\r\n",
+      state, primary && state != "ok" ? 1 : 0, set.Has(self) ? 1 : 0, CountReplicasUp(view, set),
+      view.MembersOf(view.self().shard).size() - 1, set.version, cluster::NodesText(set));
 }
 
 }  // namespace norn::net

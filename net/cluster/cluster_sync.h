@@ -11,6 +11,7 @@
 #include "engine/cluster/file/nodes_file.h"
 #include "net/cluster/cluster_context.h"
 #include "net/cluster/slot_orders_relay.h"
+#include "net/cluster/sync_default.h"
 
 namespace norn::net {
 
@@ -23,6 +24,8 @@ class ClusterSync {
   absl::Status Prepare(const std::optional<cluster::NodesFile>& file);
   // The same for CONFIG SET; the error says why it cannot be switched on. Parks.
   absl::Status Switch(const config::Options& after);
+
+  SyncDefault& by_default() { return default_; }
 
   // These require that the cluster has started.
   std::optional<cluster::SyncFacts> Facts();
@@ -38,6 +41,7 @@ class ClusterSync {
 
   const ClusterContext& context_;
   const SlotOrdersRelay& slot_orders_;
+  SyncDefault default_{context_};
 };
 
 }  // namespace norn::net

@@ -15,14 +15,15 @@ class DiskWatch {
   // Call one of these several times a second. Each returns the time since the last progress.
   Duration StallOfLoad(const Persistence& persistence, Instant now) {
     return Stall(
-        std::exchange(loaded_bytes_, persistence.loaded_bytes()) == persistence.loaded_bytes(),
+        std::exchange(load_progress_, persistence.load_progress()) == persistence.load_progress(),
         now);
   }
   // `exit_waits`: this primary holds writes until its final sync and snapshot are done, whether they make progress or not.
   Duration StallOfWrites(Persistence& persistence, const config::Options& options, bool exit_waits,
                          Instant now) {
     const persist::AofLog& log = persistence.log();
-    const bool hangs = !log.Answerable(awaited_);
+    // Replies wait for a first rewrite too, but a successor may have to write one as well.
+    const bool hangs = !log.LacksBase() && !log.Answerable(awaited_);
     if (!hangs) awaited_ = log.appended();
     const bool save_fails =
         persistence.disk_broken() && options.stop_writes_on_bgsave_error && !options.save.empty();
@@ -35,7 +36,7 @@ class DiskWatch {
     return stalls ? now - since_ : Duration();
   }
 
-  uint64_t loaded_bytes_ = 0;
+  uint64_t load_progress_ = 0;
   uint64_t awaited_ = 0;  // a position of the log
   Instant since_ = Instant::Never();
 };

@@ -1,7 +1,6 @@
 #include "net/cluster/loss_log.h"
 
 #include <algorithm>
-#include <array>
 #include <span>
 #include <string_view>
 #include <utility>
@@ -14,23 +13,6 @@ constexpr Duration kAckOverdue = Duration::Millis(1300);
 // Limits the lines about a replica that lags now and then.
 constexpr Duration kRecoveryLogDelay = Duration::Seconds(2);
 constexpr size_t kLoggedShardChars = 8;
-
-// Returns where the last write between the two offsets ends, or `from`. Bytes that have left the backlog count as writes.
-StreamOffset EndOfWrites(const Backlog& backlog, StreamOffset from, StreamOffset to) {
-  constexpr std::string_view kPing = "*1\r\n$4\r\nPING\r\n";
-  constexpr std::string_view kGetAck = "*3\r\n$8\r\nREPLCONF\r\n$6\r\nGETACK\r\n$1\r\n*\r\n";
-  const auto strip = [&](std::string_view command) {
-    std::array<char, kGetAck.size()> bytes{};
-    const StreamOffset at = to - std::ssize(command);
-    if (at < from || !backlog.Contains(at)) return false;
-    if (!std::string_view(bytes.data(), backlog.Read(at, bytes)).starts_with(command)) return false;
-    to = at;
-    return true;
-  };
-  while (strip(kPing) || strip(kGetAck)) {
-  }
-  return to - from <= std::ssize(kPing) ? from : to;  // no write is that short
-}
 
 // Returns up to which offset data of the history `own`, which ends at `end`, is also in `theirs`. nullopt: they share no known term.
 std::optional<StreamOffset> EndOfSharedHistory(std::span<const TermEntry> own, StreamOffset end,
@@ -134,17 +116,18 @@ void LossLog::LogDemotion() {
   shard_.clear();
 }
 
-void LossLog::OnFullSync(const TermHistory& theirs) {
+bool LossLog::OnFullSync(const TermHistory& theirs) {
   if (!shard_.empty() && !context_.member->view().self().is_primary()) LogDemotion();
   const bool was_primary = streams_ == context_.replication.streams_followed() && !writes_.empty();
   const TermHistory& own = stream().terms();
   const StreamOffset end = was_primary ? writes_.back().end : own.OffsetAt(stream().offset());
   const StreamOffset shared =
       EndOfSharedHistory(own.entries(), end, theirs.entries()).value_or(end);
-  if (EndOfWrites(stream().backlog(), shared, end) == shared) return;
+  if (EndOfWrites(stream().backlog(), shared, end) == shared) return false;
   context_.state().log.Warning(
       "Discarding {} bytes of {} that the new primary lacks: offsets {} to {}.", end - shared,
       was_primary ? "acknowledged writes" : "the replication stream", shared, end);
+  return true;
 }
 
 }  // namespace norn::net

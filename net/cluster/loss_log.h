@@ -19,8 +19,8 @@ class LossLog {
 
   // Call just before the term is appended to the history.
   void OnTermBegins(const cluster::ShardRecovery::Term& term);
-  // Call just before a full sync replaces the data with that of the history `theirs`.
-  void OnFullSync(const TermHistory& theirs);
+  // Call just before a full sync replaces the data with that of the history `theirs`. Returns true if that lacks writes of this node.
+  bool OnFullSync(const TermHistory& theirs);
   // Ten times a second.
   void Tick(Instant now);
   // How often a replica has begun to lack writes whose acknowledgement is overdue.

@@ -6,7 +6,9 @@
 #include <utility>
 #include "engine/base/number.h"
 #include "engine/base/status.h"
+#include "engine/cluster/file/norn_memory.h"
 #include "engine/cluster/names/epoch_numbers.h"
+#include "engine/config/durability.h"
 #include "engine/exec/admit/routing.h"
 #include "engine/exec/partition/lock_set.h"
 #include "engine/fiber/spawn.h"
@@ -20,6 +22,7 @@ absl::Status TermRecorder::Load(std::optional<cluster::NodesFile> file) {
   // An origin that cannot be read costs one snapshot too many at worst.
   const std::string line = text->value_or("");
   saved_origin_ = ParseUint64(line.substr(0, line.find_first_of("\r\n"))).value_or(0);
+  awaited_commits_ = file && cluster::HasLiveSet(*file) && context_.state().waits_for_commits();
   auto of_files = [this, file = std::move(file)](const LoadedFiles& files) mutable {
     return cluster::ShardRecovery::HistoryOfFiles(files, std::exchange(file, std::nullopt),
                                                   saved_origin_);
@@ -41,24 +44,29 @@ absl::Status TermRecorder::BeforeSwap(const persist::RdbInfo& copy) {
   const uint64_t streams = context_.replication.streams_followed();
   if (context_.upstream.is_set() || kept_at_stream_ == streams) return absl::OkStatus();
   const TermHistory theirs = context_.wiring.HistoryOfCopy(copy);
-  losses_.OnFullSync(theirs);
-  if (!context_.wiring.MustSetAside(copy, theirs)) return absl::OkStatus();
+  const bool lacks_writes = losses_.OnFullSync(theirs);
+  const bool keeps_tail = lacks_writes && !awaited_commits_ && !config::IsCache(context_.options());
+  const bool has_started_again = context_.wiring.MustSetAside(copy, theirs);
+  if (!has_started_again && !keeps_tail) return absl::OkStatus();
   const StreamOffset their_offset = copy.replication_offset.value_or(0);
   const cluster::DataPosition own =
       cluster::ShardRecovery::PositionOf(stream().terms(), stream().offset());
   const absl::StatusOr<std::string> path = SetAside();
   if (!path.ok()) {
-    return absl::UnavailableError(fmt::format(
-        "the shard started again without this node's keys, and they cannot be saved aside: {}",
-        MessageOf(path.status())));
+    return absl::UnavailableError(
+        fmt::format("{}, and they cannot be saved aside: {}",
+                    has_started_again ? "the shard started again without this node's keys"
+                                      : "the new primary lacks this node's last writes",
+                    MessageOf(path.status())));
   }
   kept_at_stream_ = streams;
   if (path->empty()) return absl::OkStatus();
 
   context_.state().log.Warning(
-      "The shard started again without this node's keys. They are saved in {}, which norn never "
-      "reads or deletes. This node was at {}, and now takes the primary's data of term {}, offset "
-      "{}.",
+      "{} saved in {}, which norn never reads. This node was at {}, and now takes the primary's "
+      "data of term {}, offset {}.",
+      has_started_again ? "The shard started again without this node's keys. They are"
+                        : "The new primary lacks this node's last writes. This node's keys are",
       *path,
       own.known ? fmt::format("term {}, offset {}", own.term, own.offset) : "an unknown position",
       theirs.TermAt(their_offset), their_offset);
@@ -68,7 +76,7 @@ absl::Status TermRecorder::BeforeSwap(const persist::RdbInfo& copy) {
 absl::StatusOr<std::string> TermRecorder::SetAside() {
   const TermHistory& terms = stream().terms();
   const uint64_t entry = terms.entries().empty() ? 0 : terms.entries().back().id;
-  return aside_.Keep(
+  return context_.node.replication_host().persistence().SetAside(
       entry == 0 ? "" : fmt::format("-{:x}-{}", entry, terms.OffsetAt(stream().offset())));
 }
 
@@ -108,15 +116,19 @@ bool TermRecorder::SetAsideIfTaken(const cluster::SlotSet& slots) {
   } else if (!path->empty()) {
     context_.state().log.Warning(
         "The cluster has given this node's slots to another shard. Their keys are saved in {}, "
-        "which "
-        "norn never reads or deletes.",
+        "which norn never reads.",
         *path);
   }
   return path.ok();
 }
 
 void TermRecorder::Tick(Instant now) {
-  aside_.Tick(now);
+  const bool gets_writes = context_.state().Leads(now) ||
+                           context_.replication.link().status().state == LinkState::kConnected;
+  if (gets_writes) {
+    awaited_commits_ =
+        context_.member->election().known_set().live() && context_.state().waits_for_commits();
+  }
   losses_.Tick(now);
   const uint64_t origin = stream().terms().Origin();
   if (origin == saved_origin_ || origin == 0 || std::exchange(saves_origin_, true)) return;

@@ -7,7 +7,6 @@
 #include <optional>
 #include "engine/persist/rdb_loader.h"
 #include "engine/persist/state_file.h"
-#include "net/cluster/aside_files.h"
 #include "net/cluster/cluster_context.h"
 #include "net/cluster/loss_log.h"
 
@@ -28,7 +27,6 @@ class TermRecorder {
   bool SetAsideIfTaken(const cluster::SlotSet& slots);
   // Ten times a second, once the data is loaded. Never parks.
   void Tick(Instant now);
-  int64_t aside_files() const { return aside_.count(); }
   uint64_t replica_lags() const { return losses_.lags(); }
 
  private:
@@ -39,12 +37,13 @@ class TermRecorder {
   absl::StatusOr<std::string> SetAside();
 
   const ClusterContext& context_;
-  AsideFiles aside_{context_.node};
   LossLog losses_{context_};
   // TermHistory::Origin, for loaded files that have no history, as those of releases before 0.6.0.
   const persist::StateFile origin_file_{context_.node.env().disk(), context_.options(), ".origin"};
   uint64_t saved_origin_ = 0;
   bool saves_origin_ = false;
+  // Replies waited for a live in-sync set when this node last got writes. Its successor then has all that were acknowledged.
+  bool awaited_commits_ = false;
   std::optional<uint64_t>
       kept_at_stream_;  // Replication::streams_followed when the data was last set aside
 };

@@ -265,6 +265,10 @@ class Comparison {
     for (const std::string_view name : kComparedSettings) {
       const auto both = Setting(name);
       if (!both || Normalized(name, both->first) == Normalized(name, both->second)) continue;
+      if (name == "appendonly" && both->second == "yes") {
+        findings_.notes.emplace_back("only the new server writes an AOF, as norn does by default");
+        continue;
+      }
       Differ("setting {}: {} on the old server, {} on the new one", name, QuoteWord(both->first),
              QuoteWord(both->second));
     }

@@ -62,7 +62,6 @@ void LocalRunner::Append(std::string_view bytes) {
     state_.env.executor().Yield();
   }
   reply_->Raw(rest);
-  if (state_.options().target_sync_replicas == 0 && state_.event_hold == nullptr) return;
   HeldReplies* const held = sink_->held_replies();
   if (held != nullptr && held->waits()) held->Keep(bytes);
 }

@@ -1,5 +1,6 @@
 #include "net/replication/ack_sender.h"
 
+#include <algorithm>
 #include <string>
 #include <utility>
 
@@ -53,30 +54,42 @@ void AckSender::AskCommit(StreamOffset offset) {
 void AckSender::Acknowledge() {
   // Clients wait for a synchronous replica. With no disk to wait for, it answers before it applies the next batch.
   if (sync_.on() && !acknowledging_ && !options().appendonly && !sync_.data_id().needs_log()) {
-    logged_offset_ = safe_offset_ = stream_.offset();
+    logged_offset_ = stream_.offset();
+    safe_offset_ = std::max(safe_offset_, logged_offset_);
     return SendAck();
   }
-  ack_due_ = true;
-  if (std::exchange(acknowledging_, true)) return;
-  SpawnFiber(node_.env().executor(), [this] {
-    while (std::exchange(ack_due_, false)) {
-      const uint64_t resets = resets_;
-      const StreamOffset offset = stream_.offset();
-      node_.AwaitAnswerable();
-      const bool safe = sync_.on() && sync_.data_id().AwaitSafe();
-      if (connection_ == nullptr || resets_ != resets) continue;
-      logged_offset_ = offset;
-      if (safe) safe_offset_ = offset;
-      if (NORN_PLANTED("sync-ack-unsynced")) safe_offset_ = safe ? stream_.offset() : safe_offset_;
-      SendAck();
-      if (safe || !sync_.on()) continue;
-      // The log is being rewritten after a copy, and the in-sync set waits for that.
-      constexpr Duration kLogLook = Duration::Millis(50);
-      node_.env().executor().Park(Now() + kLogLook);
-      ack_due_ = true;
+  ack_due_ = acknowledging_ = true;
+  if (!std::exchange(has_fiber_, true)) SpawnFiber(node_.env().executor(), [this] { Run(); });
+  due_.WakeAll();
+}
+
+void AckSender::AcknowledgeReceived(StreamOffset offset) {
+  safe_offset_ = std::max(safe_offset_, offset);
+  SendAck();
+}
+
+void AckSender::Run() {
+  for (;;) {
+    acknowledging_ = std::exchange(ack_due_, false);
+    if (!acknowledging_) {
+      due_.Wait(Instant::Never());
+      continue;
     }
-    acknowledging_ = false;
-  });
+    const uint64_t resets = resets_;
+    const StreamOffset offset = stream_.offset();
+    node_.AwaitAnswerable();
+    const bool safe = sync_.on() && sync_.data_id().AwaitSafe();
+    if (connection_ == nullptr || resets_ != resets) continue;
+    logged_offset_ = offset;
+    if (safe) safe_offset_ = std::max(safe_offset_, offset);
+    if (NORN_PLANTED("sync-ack-unsynced")) safe_offset_ = safe ? stream_.offset() : safe_offset_;
+    SendAck();
+    if (safe || !sync_.on()) continue;
+    // The log is being rewritten after a copy, and the in-sync set waits for that.
+    constexpr Duration kLogLook = Duration::Millis(50);
+    node_.env().executor().Park(Now() + kLogLook);
+    ack_due_ = true;
+  }
 }
 
 void AckSender::SendAck() {

@@ -7,6 +7,7 @@
 #include <cstdint>
 #include <optional>
 
+#include "engine/fiber/wait_queue.h"
 #include "engine/node/node.h"
 #include "engine/replication/host.h"
 #include "engine/replication/primary.h"
@@ -31,6 +32,9 @@ class AckSender {
   // Acknowledges the present offset as soon as the log has it. Requires a connection.
   void Acknowledge();
 
+  // Acknowledges that offset for the in-sync set alone, although it is not applied (read_ahead.h). Requires a connection.
+  void AcknowledgeReceived(StreamOffset offset);
+
   // These do nothing without a connection. See ReplicaLink.
   void Tick();
   void ReportRebuilt();
@@ -39,12 +43,14 @@ class AckSender {
   // The caller measures, and each acknowledgement reports, whether this replica keeps up.
   ApplyLoad& load() { return load_; }
   void set_leaving(bool leaving) { leaving_ = leaving; }
+  bool has_connection() const { return connection_ != nullptr; }
   uint64_t streams() const { return streams_; }
   StreamOffset safe_offset() const { return safe_offset_; }
 
  private:
   // Also discards the offset that waits for the log.
   void ResetOffsets();
+  void Run();
   void SendAck();
   Instant Now() { return node_.env().clock().Now(); }
   const config::Options& options() { return node_.state(0).options(); }
@@ -63,7 +69,9 @@ class AckSender {
   bool ack_due_ = false;
   bool leaving_ = false;          // ApplyReport::kLeaving
   bool told_rebuilding_ = false;  // in the last acknowledgement
-  bool acknowledging_ = false;    // a fiber waits for the log
+  bool acknowledging_ = false;    // the fiber waits for the log
+  bool has_fiber_ = false;
+  WaitQueue due_{node_.env().executor()};
 };
 
 }  // namespace norn::net

@@ -152,7 +152,7 @@ DataId::Claim DataId::WantedClaim() {
   const config::Options& o = options();
   if (id_ == 0 || o.target_sync_replicas == 0) return Claim::kNone;
   if (NORN_PLANTED("sync-kept-id")) return Claim::kSynced;
-  if (!o.appendonly) return Claim::kNone;
+  if (!node_.replication_host().persistence().uses_log()) return Claim::kNone;
   if (o.appendfsync == config::AppendSync::kAlways) return Claim::kSynced;
   const bool logs = node_.replication_host().LogIsOn() && log().ok();  // D6
   return logs && has_cache_ids_ ? Claim::kWritten : Claim::kNone;
@@ -180,7 +180,9 @@ bool DataId::SyncLog(Instant deadline) {
 bool DataId::AwaitSafe(Instant deadline) {
   if (!needs_log() || NORN_PLANTED("sync-kept-id")) return true;
   const bool syncs = needs_sync();
+  const StreamOffset applied = stream_.offset();
   if (!(syncs ? SyncLog(deadline) : WriteLog(deadline))) return false;
+  if (applied >= suspended_until_) suspended_until_ = -1;  // D8
   {
     const Turn turn(*this);
     if (!node_.replication_host().LogIsOn()) return false;
@@ -189,6 +191,20 @@ bool DataId::AwaitSafe(Instant deadline) {
     if (syncs || marked_id_ != 0 || claimed_ == Claim::kNone) return true;
   }
   return SyncLog(deadline);  // D5
+}
+
+bool DataId::SuspendUntil(StreamOffset offset) {
+  if (needs_sync() || sealed_) return false;
+  if (NORN_PLANTED("sync-ahead-keeps-id")) return true;
+  const bool was_suspended =
+      std::exchange(suspended_until_, std::max(suspended_until_, offset)) >= 0;
+  const auto is_void = [this] { return marked_id_ != 0 && marks_[0].place.seq == 0; };
+  if (was_suspended && (is_void() || claimed_ == Claim::kNone)) return true;
+  const Turn turn(*this);
+  if (claimed_ != Claim::kWritten) return claimed_ == Claim::kNone;
+  if (marked_id_ != 0 && Overwrite(Marks{}).ok()) return true;
+  marked_id_ = 0;
+  return false;
 }
 
 // ---- marks ----
@@ -204,6 +220,7 @@ absl::StatusOr<DataId::Marks> DataId::TakeMarks(Claim claim) {
   if (!node_.replication_host().LogIsOn()) {
     return absl::FailedPreconditionError("the append-only log is not on");
   }
+  if (suspended_until_ >= 0) return Marks{};  // D8
   const persist::AofPlace place = log().PlaceOf(claim == Claim::kSynced ? synced_ : logged_);
   const bool two_logs = next_manifest_ && next_manifest_->incrs.back().seq == place.seq &&
                         next_manifest_->base != log().manifest().base;
@@ -257,7 +274,7 @@ void DataId::OnNewBase(const persist::AofManifest& manifest) {
   next_marker_.Close();
   if (manifest.incrs.empty()) return;  // the log is off
   next_manifest_ = manifest;
-  if (marked_id_ == 0) return;
+  if (marked_id_ == 0 || suspended_until_ >= 0) return;
   if (node_.replication_host().LogIsOn()) return ReplaceMarks(TakeMarks(claimed_)).IgnoreError();
   // The log begins again, after a full copy. Until it has, the old one holds all that was acknowledged.
   const std::optional<persist::AofMark> old = ReachedMark(marks_);
@@ -373,6 +390,7 @@ void DataId::VoidEndedId() {
 void DataId::Renew() {
   if (id_ == 0 && !maintained_) return;  // synchronous replication was never on
   id_ = node_.env().entropy().Next() | 1;
+  suspended_until_ = -1;
   changed_.WakeAll();
 }
 
@@ -386,8 +404,9 @@ void DataId::Discard() {
 void DataId::Seal(StreamOffset end) {
   sealed_ = true;
   const Instant deadline = node_.env().clock().Now() + kSealPatience;
-  const bool logs = options().appendonly;
-  if (id_ == 0 || (logs && !SyncLog(deadline))) return;
+  const bool logs = node_.replication_host().LogIsOn();
+  if (id_ == 0 || suspended_until_ > stream_.offset() || (logs && !SyncLog(deadline))) return;
+  suspended_until_ = -1;
   while (writing_ && node_.env().clock().Now() < deadline) turn_ended_.Wait(deadline);
   if (id_ == 0 || writing_) return;
   const Turn turn(*this);

@@ -21,6 +21,8 @@
 //   D6  `written` is withdrawn while the log fails or waits for its first rewrite, so that neither delays acknowledgements.
 //   D7  When CONFIG SET switches synchronous replication on, the first in-sync set waits for the file, for at most a second. That set
 //       may have this node alone, and a kill would leave it without a member.
+//   D8  D1 has one exception, except for `log`: a delayed replica acknowledges what it has only received (read_ahead.h). The marks are
+//       void from before that until the log has those writes.
 //
 // Executor 0.
 
@@ -61,6 +63,9 @@ class DataId {
   bool needs_sync() const { return std::max(claimed_, wanted_) == Claim::kSynced; }
   // Parks until all that ran so far is as safe as D1 requires. False: it cannot be now.
   bool AwaitSafe(Instant deadline = Instant::Never());
+
+  // D8: lets the node acknowledge the stream up to `offset` without its log. False: it must not. Parks.
+  bool SuspendUntil(StreamOffset offset);
 
   // The data no longer holds what was acknowledged. Never parks.
   void Renew();
@@ -106,9 +111,10 @@ class DataId {
   std::string written_;
   uint64_t marked_id_ = 0;  // that written_ has with marks_; 0: it says something else
   Marks marks_;
-  uint64_t cache_id_ = 0;  // that written_ has, for `written`
-  uint64_t logged_ = 0;    // a position of the log: nothing behind it was acknowledged
-  uint64_t synced_ = 0;    // the same while needs_sync()
+  uint64_t cache_id_ = 0;              // that written_ has, for `written`
+  uint64_t logged_ = 0;                // a position of the log: nothing behind it was acknowledged
+  uint64_t synced_ = 0;                // the same while needs_sync()
+  StreamOffset suspended_until_ = -1;  // D8
   std::optional<persist::AofManifest> next_manifest_;  // of the latest rewrite that got so far
   persist::AofMarker marker_;
   persist::AofMarker next_marker_;

@@ -52,6 +52,8 @@ void HeldEvents::Post(Batch batch) {
 bool HeldEvents::AwaitCommit(uint64_t generation) {
   constexpr Duration kRetry = Duration::Millis(100);
   if (NORN_PLANTED("sync-early-event")) return true;
+  if (node_.state(0).ReadsAwaitLog()) node_.AwaitAnswerable();
+  if (generation == 0) return true;  // synchronous replication was never on
   for (;;) {
     const CommitGate::Outcome outcome =
         gate_.Await({.whole_keyspace = true, .generation = generation});
@@ -93,7 +95,8 @@ void HeldEvents::Tell(const Batch& batch) {
   if (!batch.message) return;
   const Message& message = *batch.message;
   node_.pubsub().Publish(message.sharded, message.channel, message.text);
-  node_.cluster()->Publish(message.sharded, message.channel, message.text);
+  if (node_.cluster() != nullptr)
+    node_.cluster()->Publish(message.sharded, message.channel, message.text);
 }
 
 void HeldEvents::Release(const Message& message) {

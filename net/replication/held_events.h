@@ -1,6 +1,6 @@
 #pragma once
-// Keyspace notifications, and messages of scripts and transactions, under synchronous replication: subscribers hear of a write only
-// when it is committed.
+// Keyspace notifications, and messages of scripts and transactions, under synchronous replication or appendfsync always: subscribers
+// hear of a write only when it is committed or synced.
 //
 // Events go to executor 0 in the order of their shard's token. There they wait until their command is over, so that its effects are in
 // the stream, and then for the commit. Events of writes that a full copy takes back are dropped. So are messages beyond a bound:

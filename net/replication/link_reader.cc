@@ -35,11 +35,11 @@ std::optional<std::string> LinkReader::ReadLine() {
   }
 }
 
-env::IoCode LinkReader::ReadUntil(Instant deadline) {
-  char* to = input_.Reserve(kReadBytes.value());
+env::IoCode LinkReader::ReadUntil(Instant deadline, ByteBuffer& into) {
+  char* to = into.Reserve(kReadBytes.value());
   const env::IoResult result = stream_.Read({to, kReadBytes.value()}, deadline);
   if (result.ok()) {
-    input_.Commit(result.bytes);
+    into.Commit(result.bytes);
     read_bytes_ += result.bytes;
     last_io_ = clock_.Now();
   } else {
@@ -50,10 +50,12 @@ env::IoCode LinkReader::ReadUntil(Instant deadline) {
   return result.code;
 }
 
-bool LinkReader::Fill() { return ReadUntil(clock_.Now() + silence_max_) == env::IoCode::kOk; }
+bool LinkReader::Fill() {
+  return ReadUntil(clock_.Now() + silence_max_, input_) == env::IoCode::kOk;
+}
 
-bool LinkReader::Poll(Duration turn) {
-  const env::IoCode code = ReadUntil(clock_.Now() + turn);
+bool LinkReader::Poll(Duration turn, ByteBuffer& into) {
+  const env::IoCode code = ReadUntil(clock_.Now() + turn, into);
   return code == env::IoCode::kOk || code == env::IoCode::kDeadline;
 }
 

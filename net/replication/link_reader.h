@@ -12,8 +12,11 @@
 #include "engine/base/byte_buffer.h"
 #include "engine/env/env.h"
 #include "engine/persist/byte_source.h"
+#include "net/wire/resp_parser.h"
 
 namespace norn::net {
+
+inline constexpr ParseLimits kStreamLimits{.bulk_bytes_max = int64_t{1} << 40, .arrays_only = true};
 
 class LinkReader {
  public:
@@ -28,7 +31,8 @@ class LinkReader {
   // Adds at least a byte to input(); false as above. Parks.
   bool Fill();
   // Adds what arrives within `turn`, which may be nothing. False: the link is gone. Parks.
-  bool Poll(Duration turn);
+  bool Poll(Duration turn) { return Poll(turn, input_); }
+  bool Poll(Duration turn, ByteBuffer& into);
 
   // Bytes that were read and not used.
   ByteBuffer& input() { return input_; }
@@ -36,7 +40,7 @@ class LinkReader {
   const std::string& error() const { return error_; }
 
  private:
-  env::IoCode ReadUntil(Instant deadline);
+  env::IoCode ReadUntil(Instant deadline, ByteBuffer& into);
 
   env::Clock& clock_;
   env::Stream& stream_;

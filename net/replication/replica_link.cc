@@ -30,6 +30,9 @@ namespace {
 constexpr Duration kProgressEvery = Duration::Seconds(5);
 // How long the gathering of the stream may take to notice that the copy is loaded.
 constexpr Duration kGatherTurn = Duration::Millis(50);
+// A link that is stopped waits this long for bytes that are under way. It reads no longer in all, since its primary may write on.
+constexpr Duration kDrainTurn = Duration::Millis(1);
+constexpr Duration kDrainTimeMax = Duration::Millis(20);
 
 }  // namespace
 
@@ -60,6 +63,11 @@ void ReplicaLink::Follow(std::string host, int64_t port, bool failover) {
 void ReplicaLink::Stop() {
   ++generation_;
   pause_.WakeAll();
+  // This executor may have been busy, so that the link has not heard yet of the bytes in its socket.
+  for (int idle_turns = 0; idle_turns < 2 && link_ != nullptr && acks_.has_connection();) {
+    ended_.Wait(Now() + kDrainTurn);
+    idle_turns += awaits_stream_ ? 1 : 0;
+  }
   if (copy_link_ != nullptr) copy_link_->Interrupt();
   if (link_ != nullptr) link_->Interrupt();
   while (link_ != nullptr) ended_.Wait(Instant::Never());
@@ -96,6 +104,7 @@ void ReplicaLink::RunOnce(uint64_t generation, Course* course) {
   link_ = &link;
   link_generation_ = generation;
   Serve(link, course);
+  ahead_.EndStream();
   link.Close();
   if (course->stream_since != Instant::Never()) {
     host_.ResetPrimarySession(
@@ -481,15 +490,12 @@ bool ReplicaLink::LoadDualChannel(PrimaryConnection& link) {
   return ok;
 }
 
-// The stream that arrives while the copy is loaded is read into the main reader's input. What is beyond the hard limit of a
-// replica's output buffer stays at the primary, which has limits of its own (Valkey: the same limit).
+// The stream that arrives while the copy is loaded is read into the main reader's input. What is beyond the limit stays at the primary,
+// which has limits of its own.
 void ReplicaLink::GatherStream(PrimaryConnection& link, const bool& gathering) {
   bool full = false;
   while (gathering) {
-    size_t limit = options().client_output_buffer_limit[config::kReplicaClient].hard_bytes;
-    if (const BudgetView& budget = node_.state(0).budget; budget.on()) {
-      limit = std::min<size_t>(limit == 0 ? SIZE_MAX : limit, budget.allowance_bytes / 2);
-    }
+    const size_t limit = StreamBufferBytesMax(node_.state(0));
     const size_t held = link.reader().input().size();
     status_.stream_buffer_bytes = held;
     status_.stream_buffer_peak_bytes = std::max(status_.stream_buffer_peak_bytes, held);
@@ -566,18 +572,21 @@ void ReplicaLink::ApplyStream(PrimaryConnection& link, Course* course) {
   CommandBatch batch;
   ByteBuffer& input = link.reader().input();
   constexpr Knob kCommandsAtOnce("link-batch-commands", 4096);
-  const ParseLimits limits{.bulk_bytes_max = int64_t{1} << 40, .arrays_only = true};
+  Duration drain_time = kDrainTimeMax;
   for (Instant applied_at = Now();;) {
-    while (paused_ && !Stopped(link_generation_)) pause_.Wait(Instant::Never());
+    while (paused_ && !Stopped(link_generation_) && !ahead_.IsAhead())
+      pause_.Wait(Instant::Never());
     acks_.load().NoteWait(Now() - applied_at);
     batch.Clear();
     size_t consumed = 0;
     const auto outcome =
-        parser.Parse(input.view(), limits, kCommandsAtOnce.value(), batch, &consumed);
+        parser.Parse(input.view(), kStreamLimits, kCommandsAtOnce.value(), batch, &consumed);
+    if (sync_.on() && !paused_ && !applier_.in_transaction()) ahead_.BeginBatch(link.reader());
     if (!batch.commands.empty() && !AwaitMemory(batch, consumed)) return;
     if (!batch.commands.empty() && !ApplyBatch(batch, input.view().substr(0, consumed))) {
       return;
     }
+    ahead_.EndBatch();
     if (batch.commands.empty() && consumed > 0) return LeaveDamagedStream("empty commands");
     input.Consume(consumed);
     if (node_.state(0).budget.tight) {
@@ -596,11 +605,28 @@ void ReplicaLink::ApplyStream(PrimaryConnection& link, Course* course) {
     if (outcome == RespParser::Outcome::kFull) continue;
     link.reader().SetSilenceMax(Duration::Seconds(options().repl_timeout));
     const size_t before = input.size();
-    if (!link.reader().Fill()) break;
+    if (!ReadStream(link.reader(), &drain_time)) break;
     status_.last_io = link.reader().last_io();
     status_.read_offset += static_cast<StreamOffset>(input.size() - before);
   }
-  log().Warning("Connection with primary lost: {}", link.reader().error());
+  log().Warning("Connection with primary lost: {}",
+                Stopped(link_generation_) ? "the connection was lost" : link.reader().error());
+}
+
+bool ReplicaLink::ReadStream(LinkReader& reader, Duration* drain_time) {
+  if (ahead_.HandOver(reader.input())) return true;
+  if (!Stopped(link_generation_)) {
+    awaits_stream_ = true;
+    const bool has_read = reader.Fill();
+    awaits_stream_ = false;
+    return has_read;
+  }
+  if (paused_ || *drain_time <= Duration()) return false;
+  const size_t known_bytes = reader.input().size();
+  const Instant began = Now();
+  reader.Poll(kDrainTurn);
+  *drain_time = *drain_time - (Now() - began);
+  return reader.input().size() > known_bytes;
 }
 
 void ReplicaLink::CompactForInput(size_t bytes) {

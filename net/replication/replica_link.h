@@ -24,6 +24,7 @@
 #include "net/replication/batch_applier.h"
 #include "net/replication/link_reader.h"
 #include "net/replication/primary_connection.h"
+#include "net/replication/read_ahead.h"
 #include "net/replication/sync_replication.h"
 #include "net/wire/resp_parser.h"
 #include "net/wire/tls_endpoint.h"
@@ -76,7 +77,7 @@ class ReplicaLink {
   void SetLeaving(bool leaving) { acks_.set_leaving(leaving); }
   // Counts how often a link began to apply the stream.
   uint64_t streams() const { return acks_.streams(); }
-  // Ends, with the last command of the stream applied and counted. Parks. Idempotent.
+  // Ends, with all that has arrived of the stream applied and counted. Parks. Idempotent.
   void Stop();
 
   // Resets the connection there is, which is then made anew. False: there is none.
@@ -137,6 +138,8 @@ class ReplicaLink {
   bool LoadFrom(PrimaryConnection& link, const std::string& primary_id, StreamOffset offset,
                 int64_t stream_db);
   void ApplyStream(PrimaryConnection& link, Course* course);
+  // Adds to the input. After Stop it takes only what has arrived, for `drain_time` in all. Returns false if the link must end. Parks.
+  bool ReadStream(LinkReader& reader, Duration* drain_time);
   // Parks while memory is being freed; the primary holds the stream meanwhile. Returns false if the link must end.
   bool AwaitMemory(const CommandBatch& batch, size_t batch_bytes);
   // Defragments if a command or transaction of `bytes` needs that. The primary has evicted for it. Parks.
@@ -170,6 +173,7 @@ class ReplicaLink {
   StreamOffset resume_target_ = 0;
   bool retries_soon_ = false;
   bool paused_ = false;
+  bool awaits_stream_ = false;  // the link has applied all that it has read
   uint64_t generation_ = 0;
   uint64_t link_generation_ = 0;  // in which the main link was made
   uint64_t received_bytes_ = 0;
@@ -187,6 +191,7 @@ class ReplicaLink {
   Instant awaits_reply_since_ = Instant::Never();  // in the handshake
   AckSender acks_{node_, host_, stream_, sync_, expected_};
   BatchApplier applier_{node_, host_, stream_, sync_, acks_, status_};
+  ReadAhead ahead_{node_, stream_, sync_, acks_, status_};
 };
 
 }  // namespace norn::net

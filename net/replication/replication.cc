@@ -84,6 +84,8 @@ Replication::Replication(Node& node, ReplicationHost& host, TlsEndpoint& tls)
 }
 
 void Replication::Start() {
+  last_copy_.Start();
+  sync_.StartHoldingEvents();
   const config::ReplicaOf& configured = state().options().replicaof;
   const config::ReplicaOf& first = configured.host.empty() ? first_primary_ : configured;
   if (!first.host.empty()) BecomeReplica(first.host, first.port, false);
@@ -257,6 +259,7 @@ std::string Replication::ChangeRole(const std::string& host, int64_t port, std::
                                        : fmt::format("user request from '{}'", who));
   } else {
     BecomeReplica(host, port, false);
+    last_copy_.OnOrder();
     state().log.Notice("REPLICAOF {}:{} enabled (user request from '{}')", host, port, who);
   }
   changing_role_ = false;
@@ -301,7 +304,13 @@ void Replication::BecomePrimary() {
   if (!NORN_PLANTED("B50-role")) node_.NoteReplicaOf({});
 }
 
+void Replication::OnHistoryChanged() {
+  last_copy_.BeforeHistoryChanges();
+  feeds_.DropAll();
+}
+
 void Replication::OnLinkUp(bool up) {
+  if (up) last_copy_.OnStreamBegan();
   role_.OnLinkUp(up, Now());
   RefreshGates();
 }
@@ -354,6 +363,7 @@ void Replication::StepFailover(Instant now) {
                      decision.why);
   changing_role_ = true;
   BecomeReplica(target.host, target.port, true);
+  last_copy_.OnOrder();
   changing_role_ = false;
   role_turn_.WakeAll();
 }

@@ -20,6 +20,7 @@
 #include "net/replication/ack_waits.h"
 #include "net/replication/coordinated_failover.h"
 #include "net/replication/feed_directory.h"
+#include "net/replication/last_copy_guard.h"
 #include "net/replication/replica_link.h"
 #include "net/replication/replica_orders.h"
 #include "net/replication/role_state.h"
@@ -133,7 +134,7 @@ class Replication : public ReplicationControl, private LinkOwner {
 
   // ---- LinkOwner ----
   void OnLinkUp(bool up) override;
-  void OnHistoryChanged() override { feeds_.DropAll(); }
+  void OnHistoryChanged() override;
   void OnDataMissed() override;
   void OnFullSync(const LoadedSnapshot& snapshot) override { role_.hooks().OnFullSync(snapshot); }
   void OnResumed(bool new_id) override { role_.hooks().OnResumed(new_id); }
@@ -166,6 +167,7 @@ class Replication : public ReplicationControl, private LinkOwner {
   SyncReplication sync_;
   ReplicaLink link_;
   RoleState role_{stream_, link_.status()};
+  LastCopyGuard last_copy_{node_, stream_};
   ThrottlePolicy throttle_{node_.executor_count()};
   Instant next_throttle_notice_ = Instant::Past();
   config::ReplicaOf first_primary_;

@@ -3,6 +3,7 @@
 #include "absl/container/inlined_vector.h"
 #include "engine/base/status.h"
 #include "engine/cluster/vote/election_types.h"
+#include "engine/cluster/vote/sync_keeper.h"
 #include "engine/config/node_timeout.h"
 #include "engine/fiber/gather.h"
 #include "engine/fiber/spawn.h"
@@ -20,14 +21,14 @@ namespace {
 // A commit that no read waits for is told with the next write, or by itself after this long. A timer that ends before the kernel's
 // next tick would have to be set in hardware for each write.
 constexpr Duration kCommitNewsDelay = Duration::Millis(20);
-// A reply is held for a node timeout, and at least this long.
-constexpr Duration kHoldMin = Duration::Seconds(2);
+// A reply is held for a node timeout, and at least this long: longer than the removal of the last replica takes.
+constexpr Duration kHoldMin = cluster::SyncKeeper::kLastStall * 2;
 // A longer gap between two ticks means that this node was busy.
 constexpr Duration kOwnPauseMin = Duration::Millis(500);
 constexpr Duration kSyncRetry = Duration::Millis(10);
 // The fence follows the lag within two ticks.
 constexpr Duration kLagMargin = Duration::Millis(200);
-// Longer than the removal of a silent replica takes.
+// Longer than the removal of a silent replica takes, unless it is the last.
 constexpr Duration kStallLogged = Duration::Seconds(1);
 // Release waits this long for a spare replica to come close, and holds commits for at most as long.
 constexpr Duration kReleaseWaitMax = Duration::Millis(200);
@@ -137,7 +138,6 @@ absl::Status SyncReplication::Enable(bool at_start) {
   gate_.Restart(stream_.offset());
   node_.journal().Listen(this);
   env::Executor& executor = node_.env().executor();
-  events_.Start();
   SpawnFiber(executor, [this] { RunOwnSyncs(); });
   SpawnFiber(executor, [this] { RunCommitNews(); });
   for (uint32_t i = 0; node_.executor_count() > 1 && i < node_.executor_count(); ++i) {
@@ -146,7 +146,6 @@ absl::Status SyncReplication::Enable(bool at_start) {
   // CONFIG SET holds every token, and SetJournaling would wait for them to install a sink. With these in place it only notes that
   // journaling stays on, so the node never replaces them.
   OnEveryExecutor(executor, node_.executor_count(), [this](uint32_t i) {
-    node_.state(i).event_hold = &events_;
     node_.state(i).effect_sink = sinks_.empty() ? node_.journal().sink() : sinks_[i].get();
   });
   const ExecutorState& state = node_.state(0);
@@ -157,6 +156,12 @@ absl::Status SyncReplication::Enable(bool at_start) {
   // At the start that waits for Join, so that a start that fails leaves the file as it is.
   if (!self_.empty()) data_id_.Maintain();
   return absl::OkStatus();
+}
+
+void SyncReplication::StartHoldingEvents() {
+  events_.Start();
+  OnEveryExecutor(node_.env().executor(), node_.executor_count(),
+                  [this](uint32_t i) { node_.state(i).event_hold = &events_; });
 }
 
 // ---- the cluster ----
@@ -178,6 +183,9 @@ cluster::SyncFacts SyncReplication::Facts() const {
                            .offset = stream_.offset(),
                            .committed = gate_.committed(),
                            .acks = acks_};
+  for (const cluster::SyncAck& ack : acks_) {
+    if (!MayJoin(ack)) facts.declined.push_back(ack.member.node);
+  }
   std::erase_if(facts.acks, [this](const cluster::SyncAck& ack) { return !MayJoin(ack); });
   return facts;
 }

@@ -42,6 +42,8 @@ class SyncReplication : private JournalListener {
 
   // Begins to track writes, if it has not yet. `at_start`: the data was just loaded; else every token is held. Parks.
   absl::Status Enable(bool at_start);
+  // From now on events wait for a commit or the log, where the options say so. Once, before clients run commands. Parks.
+  void StartHoldingEvents();
   // It stays enabled when the option is switched off.
   bool enabled() const { return enabled_; }
   // The option is on.

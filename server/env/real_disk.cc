@@ -152,7 +152,9 @@ int FlagsOf(env::OpenMode mode) {
 absl::Status SyncDirNow(const std::string& path) {
   const int fd = open(path.c_str(), O_RDONLY | O_DIRECTORY | O_CLOEXEC);
   if (fd < 0) return ErrnoStatus(errno, path + ": open");
-  absl::Status status = StatusOf(fsync(fd), path, "fsync");
+  // Some shared folders cannot sync a directory.
+  const int result = fsync(fd);
+  absl::Status status = StatusOf(result != 0 && errno == EINVAL ? 0 : result, path, "fsync");
   close(fd);
   return status;
 }

@@ -21,6 +21,7 @@
 #include "engine/base/status.h"
 #include "engine/base/version.h"
 #include "engine/cluster/flight/sources.h"
+#include "engine/config/durability.h"
 #include "engine/config/file.h"
 #include "engine/config/help.h"
 #include "engine/config/load_report.h"
@@ -162,16 +163,12 @@ void LogSettings(env::Logger& log, const config::Options& options) {
     const std::string value = config::Format(*config::FindOption(name), options);
     return fmt::format("{} {}", name, name == "save" ? fmt::format("\"{}\"", value) : value);
   };
-  const std::string_view loss = options.appendonly ? ""
-                                : options.save.empty()
-                                    ? " (no write is saved automatically)"
-                                    : " (a crash loses the writes since the last snapshot)";
-  log.Notice("Persistence: {}{}, {}{}", setting("appendonly"),
-             options.appendonly ? ", " + setting("appendfsync") : "", setting("save"), loss);
+  log.Notice("Persistence: {}{}, {}. {}", setting("appendonly"),
+             options.appendonly ? ", " + setting("appendfsync") : "", setting("save"),
+             config::DescribeCrashLoss(options));
   if (options.cluster_enabled) {
-    log.Notice(
-        "Replication: {}, {}{}", setting("target-sync-replicas"), setting("min-sync-replicas"),
-        options.target_sync_replicas == 0 ? " (a failover can lose acknowledged writes)" : "");
+    log.Notice("Replication: {}, {}. {}", setting("target-sync-replicas"),
+               setting("min-sync-replicas"), config::DescribeFailoverLoss(options));
   }
   const std::string limit =
       options.maxmemory == 0

@@ -485,6 +485,7 @@ constexpr unsigned kKeepsLog = 1;
 constexpr unsigned kFilesAreLeftover = 2;
 constexpr unsigned kHasBoot = 4;  // `boot` follows
 constexpr unsigned kCannotSave = 8;
+constexpr unsigned kRefusesSync = 16;
 
 // At the end of a message. Earlier releases send none.
 void WriteDataState(const DataState& data, Writer& out) {
@@ -497,7 +498,8 @@ void WriteDataState(const DataState& data, Writer& out) {
   if (data.won_term != 0) out.Number(data.won_term);
   const unsigned more = (data.keeps_log ? kKeepsLog : 0) |
                         (data.files_are_leftover ? kFilesAreLeftover : 0) |
-                        (data.boot != 0 ? kHasBoot : 0) | (data.cannot_save ? kCannotSave : 0);
+                        (data.boot != 0 ? kHasBoot : 0) | (data.cannot_save ? kCannotSave : 0) |
+                        (data.refuses_sync ? kRefusesSync : 0);
   if (more != 0) out.Byte(static_cast<uint8_t>(more));
   if (data.boot != 0) out.Number(data.boot);
 }
@@ -513,6 +515,7 @@ DataState ReadDataState(Reader& in) {
   data.keeps_log = (more & kKeepsLog) != 0;
   data.files_are_leftover = (more & kFilesAreLeftover) != 0;
   data.cannot_save = (more & kCannotSave) != 0;
+  data.refuses_sync = (more & kRefusesSync) != 0;
   if ((more & kHasBoot) != 0) data.boot = in.Number();
   return data;
 }

@@ -207,7 +207,8 @@ RC_GTEST_PROP(NornWordsProperty, DataStatesReadBack, ()) {
                        .keeps_log = Any<bool>(),
                        .files_are_leftover = Any<bool>(),
                        .boot = Any<uint64_t>(),
-                       .cannot_save = Any<bool>()};
+                       .cannot_save = Any<bool>(),
+                       .refuses_sync = Any<bool>()};
   const NornNews beat = LightBeat{.history = {}, .data = data};
   RC_ASSERT(DecodeNornNews(EncodeNornNews(beat)) == beat);
   const HeartbeatFacts facts{.history = {}, .released = {}, .data = data};

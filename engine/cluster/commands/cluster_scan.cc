@@ -138,9 +138,7 @@ void ClusterScan(const ClusterCall& call) {
     call.reply.Bulk(is_ahead ? CursorText(call, {*matched}) : "0");
     return call.reply.Array(0);
   }
-  // S9 of sync_keeper.h: it erases nothing, so it may hide nothing.
-  const int64_t now_ms =
-      call.member->options().election.sync.on() ? INT64_MIN : call.wall.unix_ms();
+  const int64_t now_ms = call.wall.unix_ms();
   std::vector<std::string> keys;
   size_t visited = 0;
   ScanPoint at = words->from;

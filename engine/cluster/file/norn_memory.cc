@@ -243,4 +243,9 @@ std::optional<NornMemory> ParseNornMemory(std::string_view word) {
   return memory;
 }
 
+bool HasLiveSet(const NodesFile& file) {
+  const std::optional<NornMemory> memory = ParseNornMemory(file.norn);
+  return memory && memory->record.SetOf(file.Myself().shard_id).live();
+}
+
 }  // namespace norn::cluster

@@ -11,6 +11,7 @@
 #include <string>
 #include <string_view>
 
+#include "engine/cluster/file/nodes_file.h"
 #include "engine/cluster/vote/election_types.h"
 
 namespace norn::cluster {
@@ -30,5 +31,8 @@ struct NornMemory {
 std::string NornMemoryText(const NornMemory& memory);
 // nullopt: damaged; a node must not start without its promises (vote_once).
 std::optional<NornMemory> ParseNornMemory(std::string_view word);
+
+// Tells whether the file has an in-sync set of its own shard that has not ended.
+bool HasLiveSet(const NodesFile& file);
 
 }  // namespace norn::cluster

@@ -103,11 +103,19 @@ struct StateFields {
   }
 
   template <typename Codec>
+  static void Of(Codec& codec, SyncKeeper::Probe& probe) {
+    auto& [since, youngest, oldest] = probe;
+    codec(since, youngest, oldest);
+  }
+
+  template <typename Codec>
   static void Of(Codec& codec, SyncKeeper& keeper) {
     auto& [phase, self, term, accepts_loss, began_at, heard, objection, proposal, agreed, rule,
-           progress, inherited_end, offset_before, minimum, too_few, stepped_at] = keeper;
+           progress, inherited_end, offset_before, minimum, too_few, stepped_at, probe, challenger,
+           challenges_since] = keeper;
     codec(phase, self, term, accepts_loss, began_at, heard, objection, proposal, agreed, rule,
-          progress, inherited_end, offset_before, minimum, too_few, stepped_at);
+          progress, inherited_end, offset_before, minimum, too_few, stepped_at, probe, challenger,
+          challenges_since);
   }
 
   template <typename Codec>
@@ -116,7 +124,7 @@ struct StateFields {
            needs_term, outdated_since, hold_back, sync, handover] = election;
     auto& [view_of_sync, detector_of_sync, options_of_sync, record_of_sync, lease_of_sync, keeper,
            data_id, imports, old_nodes, accepts_loss, denied_as_outsider, told_unfit, set_asked_at,
-           objectors] = sync;
+           objectors, judged_set, round_trips] = sync;
     auto& [view_of_handover, options_of_handover, record_of_handover, keeper_of_handover,
            change_of_handover, manual_of_handover, awaits_table, awaits_table_since, successor,
            successor_asked_at, paused_for, paused_at, lost_paused_for, holds_writes] = handover;
@@ -127,7 +135,7 @@ struct StateFields {
           holds_writes, needs_term, stood_for_term, stepped_at, outdated_since, keeper, data_id,
           imports, old_nodes, accepts_loss, denied_as_outsider, told_unfit, set_asked_at, successor,
           successor_asked_at, paused_for, paused_at, hold_back, lost_paused_for, awaits_table,
-          awaits_table_since, objectors);
+          awaits_table_since, objectors, judged_set, round_trips);
   }
 
   // ---- slots/ ----

@@ -196,6 +196,14 @@ void Member::Step(const DataFacts& data, Instant now, WallTime wall) {
                   .rebuilds_indexes = data.rebuilds_indexes,
                   .stands_empty = context_.recovery.stands_empty()};
   facts.sync.ends = stop_.phase() == StopPhase::kEnding;
+  if (data.sync && context_.self().is_primary()) {
+    const std::string& zone = context_.options.zone;
+    for (const ClusterNode* replica : context_.view->ReplicasOf(context_.self().id)) {
+      if (stop_.HasNoticeOf(replica->id)) facts.sync.declined.push_back(replica->id);
+      if (!zone.empty() && peers_.AnnouncedBy(replica->id).zone == zone)
+        facts.sync.in_own_zone.push_back(replica->id);
+    }
+  }
   failover_log_.Step(facts, now);
   reactions_.Apply(context_.election->Step(facts, now), now);
   DescribeSelf(now);
@@ -213,7 +221,7 @@ void Member::DescribeSelf(Instant now) {
   const ClusterNode& self = context_.self();
   const auto shown = [&] {
     return std::tuple(self.told.no_failover, self.data.loading,
-                      self.is_primary() && self.history.has_data,
+                      self.is_primary() && self.history.has_data, self.data.refuses_sync,
                       context_.options.single_shard && self.data.link_broken);
   };
   const auto before = shown();
@@ -228,7 +236,14 @@ void Member::StepRecovery(Instant now) {
     context_.Note(Log::Level::kWarning,
                   "No member of the in-sync set can prove that it has all writes. This node is the "
                   "furthest, and takes over (sync-unclean-recovery).");
-    Failover(ManualMode::kForce, now);
+    context_.recovery.OnForced();
+    if (context_.self().is_primary()) {
+      context_.election->AcceptLoss();
+    } else {
+      reactions_.Apply(context_.election->StartManual(ManualMode::kForce, now), now);
+    }
+    context_.election->LimitLossToKnownSet();
+    reactions_.Hurry();
   }
   DescribeSelf(now);
   if (context_.self().data.never_led) context_.election->OnNeverLed(context_.self().id, now);

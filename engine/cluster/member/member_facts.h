@@ -82,6 +82,7 @@ struct DataFacts {
   bool files_are_leftover = false;  // with keeps_files: the node has neither save points nor an AOF
   bool thread_is_stuck = false;     // an executor other than 0 has run no task for BusyTimeMax
   bool cannot_save = false;         // the disk of nodes.conf fails or hangs
+  bool refuses_sync = false;        // DataState::refuses_sync
 };
 
 // A row of CLUSTER LINKS.

@@ -63,6 +63,7 @@ class PlannedStop {
 
   StopPhase phase() const { return phase_; }
   StopWait Awaited(Instant now) const;
+  bool HasNoticeOf(const NodeId& node) const { return leavers_.contains(node); }
 
  private:
   friend struct StateFields;

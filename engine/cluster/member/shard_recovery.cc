@@ -125,6 +125,7 @@ void ShardRecovery::Step(bool ends, Instant now) {
   const bool is_stalled = self.data.disk_stalled || context_.data.thread_is_stuck;
   forced_ &= self.is_primary() ? !term_ || is_stalled || context_.election->needs_term()
                                : context_.election->manual_running();
+  forced_ &= !context_.election->unfit() || context_.election->accepts_loss();  // Y8
   overrides_age_ = stands_empty_ = false;
   NoteStored();
   NoteMemberFiles();
@@ -552,7 +553,7 @@ void ShardRecovery::OnLastReport(const NodeId& from, const LastReport& report, I
       .position = report.position, .heard_at = now - report.age, .keeps_files = report.keeps_files};
 }
 
-// ---- an in-sync set without members (KIP-966) ----
+// ---- an in-sync set without proof (Y8) ----
 
 bool ShardRecovery::IsFurthestOfLostSet(Instant now) const {
   const ClusterNode& self = context_.self();
@@ -566,14 +567,19 @@ bool ShardRecovery::IsFurthestOfLostSet(Instant now) const {
     return std::tuple(node.data.has_data ? ReportedPosition(node) : History(), node.is_primary(),
                       node.id);
   };
-  // This node's set may not be the last one, so all members count.
   return std::ranges::all_of(Members(), [&](const ClusterNode* member) {
-    return Answers(*member, now) && ReportsState(*member) && !member->data.loading &&
-           !member->data.eligible && rank(*member) < rank(self);
+    if (!IsPresent(*member, now)) {
+      const bool may_have_writes =
+          election.known_set().HasNode(member->id) && MayHaveFiles(*member);
+      return !may_have_writes && !MayReturnWithData(*member, now);
+    }
+    return ReportsState(*member) && !member->data.loading && !member->data.eligible &&
+           rank(*member) < rank(self);
   });
 }
 
 bool ShardRecovery::ForcesFailover(Instant now) const {
+  if (furthest_since_ && Members().empty()) return true;
   return TimeSince(furthest_since_, now) >= kUncleanRecoveryDelay;
 }
 
@@ -624,7 +630,8 @@ void ShardRecovery::Log(const Verdict& verdict, Instant now) {
   }
   switch (verdict.wait) {
     case Wait::kNone:
-      if (InSet()) return;
+      // With a live set, a member has all writes, and another node is not elected.
+      if (InSet() || (context_.election->known_set().live() && !forced_)) return;
       return warn(
           fmt::format("Node {} {}: this node goes on without that node's data. A member with files "
                       "saves its keys aside before it copies.",
@@ -778,7 +785,8 @@ DataState ShardRecovery::State() const {
       .won_term = is_primary && won > position.reign ? won : 0,
       .keeps_log = data.keeps_log,
       .files_are_leftover = data.keeps_files && data.files_are_leftover,
-      .cannot_save = data.cannot_save};
+      .cannot_save = data.cannot_save,
+      .refuses_sync = data.refuses_sync};
 }
 
 void ShardRecovery::NoteStored() {

@@ -22,6 +22,8 @@
 //   Y6  A term is unclean if its primary was forced, had not caught up since its start, or stood by Y4 or without data.
 //   Y7  A replica that writes its final snapshot does not stand: it would exit as the primary, with files that lack the last writes. It
 //       stays eligible, so a restarted primary that has less data waits for its return.
+//   Y8  If no member of the in-sync set can prove its data, the furthest node takes over, as in Kafka's KIP-966. It awaits the members
+//       of the set that may have files without limit, and other nodes by Y2. It gives up if it then learns of a later set.
 //
 // CLUSTER FAILOVER FORCE ends every wait but Y7's. A node that its cluster has forgotten neither leads nor stands (W10 of
 // voter_change.h). The candidate keeps these rules itself, so they hold with any voters. recovery.md has each wait as operators see it.
@@ -117,7 +119,7 @@ class ShardRecovery {
   bool stands_empty() const { return stands_empty_; }
   // Voters must not deny other replicas for this one's sake (V4 of voter.h).
   bool AnnouncesNoFailover() const;
-  // sync-unclean-recovery: no member has kept its data id, and this one is the furthest. The caller forces a failover.
+  // Y8. The caller forces a failover.
   bool ForcesFailover(Instant now) const;
 
  private:

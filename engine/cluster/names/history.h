@@ -45,8 +45,9 @@ struct DataState {
   bool link_broken = false;   // a replica that does not replicate (member/link_watch.h)
   bool keeps_log = false;
   bool files_are_leftover = false;  // with keeps_files: KeptFiles::kLeftover
-  uint64_t boot = 0;         // identifies the process; told only in full heartbeats, since 0.7.0
-  bool cannot_save = false;  // nodes.conf, so it can cast no vote; since 0.8.0
+  uint64_t boot = 0;          // identifies the process; told only in full heartbeats, since 0.7.0
+  bool cannot_save = false;   // nodes.conf, so it can cast no vote; since 0.8.0
+  bool refuses_sync = false;  // its options leave synchronous replication off; since 0.8.0
 
   KeptFiles files() const {
     if (!keeps_files) return KeptFiles::kNone;

@@ -105,6 +105,8 @@ struct SyncFacts {
   bool ends = false;  // it shuts down and takes no more writes, so its set stays as it is
   bool is_busy =
       false;  // one of its threads is, and that thread may be the one that feeds a replica
+  std::vector<NodeId> declined = {};     // connected replicas that must not be members
+  std::vector<NodeId> in_own_zone = {};  // members of the shard; the Member fills it in
 };
 
 }  // namespace norn::cluster

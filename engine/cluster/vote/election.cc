@@ -158,6 +158,7 @@ ElectionActions Election::Step(const SelfFacts& facts, Instant now) {
     actions.push_back(Send{view_.self().primary, ManualStart{.replica = view_.self().id}});
   }
   NoteOutdated(facts, now);
+  EndOutdatedRecovery();
   const ClusterNode& self = view_.self();
   const bool norn_rules = view_.voters().electorate().norn_rules;
   needs_term_ &= view_.voters().UsesTables() && NeedsLease() && view_.HoldsKeys(self);
@@ -182,6 +183,13 @@ ElectionActions Election::Step(const SelfFacts& facts, Instant now) {
   }
   lease_.EndStep(now);
   return DeliverOwn(std::move(actions), now);
+}
+
+// Y8 of member/shard_recovery.h. A quorum of votes tells the last agreed set, so no ballot is won by the judgement of an earlier one.
+void Election::EndOutdatedRecovery() {
+  if (!sync_.EndOutdatedLoss()) return;
+  candidate_.Stop();
+  if (manual_.running()) manual_.Stop();
 }
 
 void Election::StepSet(const SyncFacts& facts, ElectionActions& actions, Instant now) {
@@ -223,7 +231,7 @@ void Election::Win(uint64_t epoch, ElectionActions& actions, Instant now) {
 // Where all are asked, also those who do not vote yet, and under legacy rules too: when they do, and when the rules change, their
 // grants are there.
 void Election::AskForLease(ElectionActions& actions, Instant now) {
-  const bool few = !keeper().asks() && lease_.SparesVoters();
+  const bool few = !keeper().asks() && !keeper().probes() && lease_.SparesVoters();
   LeaseRequest request = lease_.Ask(record_.reign, now);
   request.set = known_set();
   sync_.OnLeaseRequested(now);
@@ -310,6 +318,7 @@ ElectionActions Election::Answer(const ElectionMessage& message, Instant now) {
   }
   if (const auto* vote = std::get_if<BallotVote>(&message)) {
     sync_.LearnSet(vote->shard, vote->set, actions);
+    EndOutdatedRecovery();
     if (candidate_.OnVote(*vote, PromisedHere(), now)) Win(candidate_.ballot(), actions, now);
   } else if (const auto* denial = std::get_if<BallotDenial>(&message)) {
     candidate_.OnDenial(*denial, now);

@@ -153,6 +153,8 @@ class Election {
   bool AllKnowSets() const { return sync_.AllKnowSets(); }
   bool MayLackWrites(ManualMode mode) const { return sync_.MayLackWrites(mode); }
   void AcceptLoss() { sync_.AcceptLoss(); }
+  bool accepts_loss() const { return sync_.accepts_loss(); }
+  void LimitLossToKnownSet() { sync_.LimitLossToKnownSet(); }
 
  private:
   friend struct StateFields;
@@ -164,6 +166,7 @@ class Election {
   uint64_t PromisedHere() const;
   ElectionActions StepNorn(const SelfFacts& facts, Instant now);
   void StepOrders(bool hears_quorum, ElectionActions& actions, Instant now);
+  void EndOutdatedRecovery();
   void StepSet(const SyncFacts& facts, ElectionActions& actions, Instant now);
   void AskForLease(ElectionActions& actions, Instant now);
   void Win(uint64_t epoch, ElectionActions& actions, Instant now);

@@ -100,6 +100,9 @@ class Lease {
   // The part of it that voters lent, as against the own shard (L4).
   Instant VotedUntil() const;
 
+  // Returns when the latest request that the voter has granted was sent, or Instant::Past().
+  Instant SentTo(const NodeId& voter) const;
+
   // Until when writes wait rather than be refused while it is not held. Instant::Past(): it is, or was.
   Instant AwaitedUntil() const;
   // The same after a lease of this term has lapsed. Instant::Past(): there was none, or it was given up.
@@ -129,8 +132,6 @@ class Lease {
   void Recount(bool others_vote) const;
   // Returns the end of a grant whose request was sent at that time. Instant::Past() gives the same.
   Instant EndOf(Instant sent) const;
-  // Returns when the latest request that the voter has granted was sent, or Instant::Past().
-  Instant SentTo(const NodeId& voter) const;
   Instant HeldByShardUntil() const;
   Instant HeldByShardUntil(Instant safe_until) const;
   void DropGrants();

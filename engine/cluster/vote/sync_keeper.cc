@@ -5,7 +5,9 @@
 #include "engine/base/plant.h"
 
 #include <algorithm>
+#include <functional>
 #include <iterator>
+#include <tuple>
 #include <utility>
 
 namespace norn::cluster {
@@ -13,6 +15,29 @@ namespace {
 
 // A removal that only a minority stored does not bind, so a primary waits this long for a quorum without those voters.
 constexpr Duration kObjectionPatience = Duration::Seconds(1);
+
+// S10. A lost segment is sent again after this time at the earliest.
+constexpr Duration kGrantLateMax = Duration::Millis(200);
+constexpr Duration kProbeAfter = Duration::Millis(150);
+// S11. Replicas in one data centre differ by less.
+constexpr Duration kRoundTripGapMin = Duration::Millis(2);
+
+SyncKeeper::Standing StandingIn(const SyncKeeper::Inputs& in, const NodeId& node) {
+  const auto found = in.standings.find(node);
+  return found == in.standings.end() ? SyncKeeper::Standing() : found->second;
+}
+
+// S11. The lowest is preferred.
+auto RankIn(const SyncKeeper::Inputs& in, const NodeId& node) {
+  const SyncKeeper::Standing standing = StandingIn(in, node);
+  return std::tuple(standing.never_stands, standing.shares_zone, standing.round_trip);
+}
+
+bool IsClearlyBetter(const SyncKeeper::Inputs& in, const NodeId& node, const NodeId& other) {
+  auto rank = RankIn(in, node);
+  std::get<Duration>(rank) = std::get<Duration>(rank) * 2 + kRoundTripGapMin;
+  return rank < RankIn(in, other);
+}
 
 bool IsAmong(const std::vector<SyncMember>& members, const SyncMember& member) {
   return std::find(members.begin(), members.end(), member) != members.end();
@@ -157,10 +182,12 @@ void SyncKeeper::Watch(const Inputs& in, Instant now) {
       progress.linked = true;
     }
     if (in.busy.contains(member.node)) progress.busy_at = now;
-    const bool stalled = now - std::max(progress.at, progress.busy_at) > kStall;
+    const Duration patience = IsKeptAsLast(in, member) ? kLastStall + kStall * 2 : kStall;
+    const bool stalled = now - std::max(progress.at, progress.busy_at) > patience;
     progress.stalled_since = stalled ? std::min(progress.stalled_since, now) : Instant::Never();
     progress.blocks = stalled && now - progress.stalled_since >= kRemovalPatience;
   }
+  WatchOwnNetwork(in, now);
   const auto answers = [&](const SyncMember& member) {
     if (Answers(member, in.patience, now)) return true;
     const Progress& progress = progress_.at(member);
@@ -175,6 +202,44 @@ void SyncKeeper::Watch(const Inputs& in, Instant now) {
   const bool expected =
       (now - began_at_ <= kStall || had_enough) && std::ssize(in.facts.acks) >= minimum_;
   too_few_ = !expected && std::ranges::count_if(Replicas(), answers) < minimum_;
+}
+
+// Tells whether S10 may keep this member for longer than kStall.
+bool SyncKeeper::IsKeptAsLast(const Inputs& in, const SyncMember& member) const {
+  const auto is_other = [&](const SyncMember& one) { return one != self_ && one != member; };
+  return minimum_ == 0 && !in.is_decisive && !StandingIn(in, member.node).is_at_fault &&
+         std::ranges::none_of(proposal_.members, is_other);
+}
+
+// S10. Only the variation counts, so distant voters are prompt too.
+void SyncKeeper::WatchOwnNetwork(const Inputs& in, Instant now) {
+  const auto is_probed = [&](const SyncMember& member) {
+    return IsKeptAsLast(in, member) && !Answers(member, kProbeAfter, now);
+  };
+  if (std::ranges::none_of(Replicas(), is_probed)) return probe_.reset();
+  const bool has_grant = in.granted_at != Instant::Past();
+  const Duration age = has_grant ? now - in.granted_at : Duration();
+  if (probe_) {
+    probe_->youngest = std::min(probe_->youngest, age);
+    probe_->oldest = std::max(probe_->oldest, age);
+  }
+  if (!probe_ || !has_grant || probe_->oldest - probe_->youngest >= kGrantLateMax)
+    probe_ = {.since = now, .youngest = age, .oldest = age};
+}
+
+// S11. Returns the replica that may join beyond the target, or an empty id.
+NodeId SyncKeeper::Challenger(const Inputs& in, Instant now) {
+  NodeId best;
+  for (const SyncAck& ack : in.facts.acks) {
+    const NodeId& node = ack.member.node;
+    const auto is_worse = [&](const SyncMember& member) {
+      return member != self_ && IsClearlyBetter(in, node, member.node);
+    };
+    if (proposal_.HasNode(node) || std::ranges::none_of(proposal_.members, is_worse)) continue;
+    if (best.empty() || node == challenger_) best = node;
+  }
+  if (std::exchange(challenger_, best) != best) challenges_since_ = now;
+  return now - challenges_since_ >= kPreferencePatience ? best : NodeId();
 }
 
 bool SyncKeeper::blocked() const {
@@ -195,13 +260,21 @@ bool SyncKeeper::Answers(const SyncMember& member, Duration patience, Instant no
 std::vector<SyncMember> SyncKeeper::Wanted(const Inputs& in, Instant now) {
   if (!in.options.on()) return {};
   std::vector<SyncMember> replicas = Replicas();
-  AddCaughtUp(in, replicas, now);
-  for (const SyncMember& member : Replicas()) {
-    if (std::ssize(replicas) > minimum_ && !Answers(member, kStall, now)) {
+  AddCaughtUp(in, Challenger(in, now), replicas, now);
+  // The least useful member is the first to go.
+  std::vector<SyncMember> members = Replicas();
+  std::ranges::stable_sort(members, std::greater<>(), [&](const SyncMember& member) {
+    return std::tuple(StandingIn(in, member.node).is_at_fault, RankIn(in, member.node));
+  });
+  const bool has_good_network = in.is_decisive || (probe_ && now - probe_->since >= kLastStall);
+  for (const SyncMember& member : members) {
+    const bool may_leave =  // S10
+        replicas.size() > 1 || has_good_network || StandingIn(in, member.node).is_at_fault;
+    if (may_leave && std::ssize(replicas) > minimum_ && !Answers(member, kStall, now)) {
       std::erase(replicas, member);
     }
   }
-  for (const SyncMember& member : Replicas()) {
+  for (const SyncMember& member : members) {
     // After a failover the old primary needs a moment to connect: until then it is not clear which member to spare.
     const bool surplus = in.options.target > 0 && std::ssize(replicas) > in.options.target &&
                          in.successor.empty() && now - began_at_ > kStall * 2;
@@ -214,13 +287,20 @@ std::vector<SyncMember> SyncKeeper::Wanted(const Inputs& in, Instant now) {
 
 // Adds the replicas that S5 allows. Under load a replica never reaches a commit point that moves without it, so one that is close
 // is counted first, and added at a later step.
-void SyncKeeper::AddCaughtUp(const Inputs& in, std::vector<SyncMember>& replicas, Instant now) {
+void SyncKeeper::AddCaughtUp(const Inputs& in, const NodeId& challenger,
+                             std::vector<SyncMember>& replicas, Instant now) {
   const auto answers = [&](const SyncMember& member) { return Answers(member, kStall, now); };
   int64_t healthy = std::ranges::count_if(replicas, answers);
   const StreamOffset needed = std::max({in.facts.committed, inherited_end_, StreamOffset{0}});
   std::vector<SyncMember> counted = replicas;
-  for (const SyncAck& ack : in.facts.acks) {
-    const bool room = in.options.target < 0 || healthy < in.options.target;
+  std::vector<SyncAck> acks = in.facts.acks;
+  // One that is counted already keeps its turn.
+  std::ranges::stable_sort(acks, {}, [&](const SyncAck& ack) {
+    return std::tuple(!IsAmong(rule_.counted, ack.member), RankIn(in, ack.member.node));
+  });
+  for (const SyncAck& ack : acks) {
+    const bool room =
+        in.options.target < 0 || healthy < in.options.target || ack.member.node == challenger;
     if (IsAmong(replicas, ack.member) || (!room && ack.member.node != in.successor)) continue;
     // A silent replica holds all that is committed for as long as another silent one keeps the commit point still.
     const bool keeps_up =

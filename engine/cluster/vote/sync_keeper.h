@@ -22,8 +22,15 @@
 //   S7  A new voter table inherits the sets of a majority of the old one (W4 of voter_change.h). A quorum is counted by one table.
 //   S8  A reply leaves when all that its command wrote or could see is committed (net/replication/commit_gate.h). A primary
 //       runs reads, like writes, only while it holds the lease.
-//   S9  No reply hides a key or hash field that has expired: the next primary's clock may be behind. A command erases it, which is a
-//       write (S8), or shows it. A replica sends a read that names it to the primary.
+//   S9  No reply shows a key or hash field that has expired. The next primary's clock may be behind, so a command erases it where it
+//       can, which is a write (S8). Elsewhere it is hidden.
+//
+// Two rules decide who is a member. Neither is needed for the proof.
+//
+//   S10 The last replica leaves only if the primary is not at fault: a primary whose network fails would leave no successor. That
+//       replica is known to be at fault, or has made no progress for kLastStall while a quorum granted the lease promptly.
+//   S11 The set prefers a replica that stands for election, then one in another zone, then the nearest. One that has been better for
+//       kPreferencePatience replaces a member.
 //
 //   Why no committed write is lost. Let w be committed in term t, when s is the last agreed set. Claim: every member of every set
 //   from s on holds w. In term t, a set proposed before the commit was counted (S4), and one proposed later adds only nodes that hold
@@ -56,6 +63,8 @@ class SyncKeeper {
  public:
   // A member that makes no progress for this long is removed, if the minimum allows it.
   static constexpr Duration kStall = Duration::Millis(600);
+  static constexpr Duration kLastStall = Duration::Seconds(2);            // S10
+  static constexpr Duration kPreferencePatience = Duration::Seconds(10);  // S11
   // The voters have this long to agree on that removal before new writes are refused.
   static constexpr Duration kRemovalPatience = Duration::Millis(150);
 
@@ -68,6 +77,15 @@ class SyncKeeper {
     kServing,  // it is agreed; later ones may be under way
   };
 
+  // What is known of another node of the shard.
+  struct Standing {
+    bool is_at_fault =
+        true;  // it has failed, is busy, loads, has a stalled disk, or has said that it is no member
+    bool never_stands = false;
+    bool shares_zone = false;
+    Duration round_trip = {};
+  };
+
   struct Inputs {
     const SyncOptions& options;
     const SyncFacts& facts;
@@ -76,6 +94,10 @@ class SyncKeeper {
     Duration patience;  // after which a stalled member no longer satisfies the minimum
     // Members that are busy (SignOfLife). Writes wait for one that the minimum needs, and are not refused.
     std::set<NodeId> busy = {};
+    std::map<NodeId, Standing> standings = {};  // lacks the nodes that have left the shard
+    Instant granted_at =
+        Instant::Past();       // when the latest request that a quorum has granted was sent
+    bool is_decisive = false;  // no replica can be elected without this node's vote
   };
 
   // Starts to read. `accepts_loss`: an operator overrides S2.
@@ -99,6 +121,8 @@ class SyncKeeper {
   bool serves() const { return phase_ == Phase::kServing; }
   // A question is open: requests should be repeated soon.
   bool asks() const;
+  // S10: lease requests should be repeated soon, to tell whether this node's network works.
+  bool probes() const { return probe_.has_value(); }
   const SyncMember& self() const { return self_; }
   uint64_t term() const { return term_; }
   Instant began_at() const { return began_at_; }
@@ -122,13 +146,24 @@ class SyncKeeper {
     Instant busy_at = Instant::Past();         // the last step at which the member was busy
   };
 
+  // S10: a time without progress of the last replica, in which the age of the lease has hardly varied.
+  struct Probe {
+    Instant since = {};
+    Duration youngest = {};
+    Duration oldest = {};
+  };
+
   bool Open(const Inputs& in, SyncSet& known, Instant now);
   void ForgivePause(Instant now);
   void Watch(const Inputs& in, Instant now);
+  bool IsKeptAsLast(const Inputs& in, const SyncMember& member) const;
+  void WatchOwnNetwork(const Inputs& in, Instant now);
+  NodeId Challenger(const Inputs& in, Instant now);
   bool Answers(const SyncMember& member, Duration patience, Instant now) const;
   std::vector<SyncMember> Replicas() const;
   std::vector<SyncMember> Wanted(const Inputs& in, Instant now);
-  void AddCaughtUp(const Inputs& in, std::vector<SyncMember>& replicas, Instant now);
+  void AddCaughtUp(const Inputs& in, const NodeId& challenger, std::vector<SyncMember>& replicas,
+                   Instant now);
   void Propose(std::vector<SyncMember> members, SyncSet& known);
   void Count(const SyncMember& member);
 
@@ -148,6 +183,9 @@ class SyncKeeper {
   int64_t minimum_ = 0;
   bool too_few_ = false;
   Instant stepped_at_ = Instant::Never();
+  std::optional<Probe> probe_;
+  NodeId challenger_;  // S11
+  Instant challenges_since_;
 };
 
 }  // namespace norn::cluster

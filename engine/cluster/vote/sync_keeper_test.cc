@@ -4,6 +4,7 @@
 
 #include <gtest/gtest.h>
 
+#include <map>
 #include <set>
 #include <string>
 #include <utility>
@@ -26,15 +27,18 @@ struct KeeperRun {
 
   void RunFor(Duration span) {
     const std::set<NodeId> down;
-    const SyncKeeper::Inputs inputs{.options = options,
-                                    .facts = facts,
-                                    .down = down,
-                                    .successor = {},
-                                    .patience = Duration::Seconds(2),
-                                    .busy = busy};
+    SyncKeeper::Inputs inputs{.options = options,
+                              .facts = facts,
+                              .down = down,
+                              .successor = {},
+                              .patience = Duration::Seconds(2),
+                              .busy = busy,
+                              .standings = standings};
     for (const Instant end = now + span; now < end;) {
       keeper.OnQuorum();
       now = now + Duration::Millis(100);
+      if (grants_come) granted_at = now;
+      inputs.granted_at = granted_at;
       keeper.Step(inputs, known, now);
     }
   }
@@ -44,6 +48,9 @@ struct KeeperRun {
   SyncKeeper keeper;
   SyncSet known;
   std::set<NodeId> busy;
+  std::map<NodeId, SyncKeeper::Standing> standings;
+  bool grants_come = true;
+  Instant granted_at{0};
   Instant now{0};
 };
 
@@ -102,6 +109,72 @@ TEST(SyncKeeper, APauseOfThePrimaryIsNoStallOfItsReplica) {
   run.now = run.now + Duration::Seconds(5);
   run.RunFor(Duration::Millis(400));
   EXPECT_FALSE(run.keeper.too_few() || run.keeper.blocked());
+}
+
+// Returns a run in which the only replica, which seems healthy, has just stopped to acknowledge.
+KeeperRun WithSilentLastReplica() {
+  KeeperRun run({.target = 1, .minimum = 0}, {{MemberNamed('b'), 100}});
+  run.standings[MemberNamed('b').node] = {.is_at_fault = false};
+  run.RunFor(Duration::Seconds(1));
+  run.facts.offset = 200;
+  return run;
+}
+
+TEST(SyncKeeper, TheLastReplicaLeavesAfterTwoSecondsOfPromptGrants) {
+  KeeperRun run = WithSilentLastReplica();
+  run.RunFor(Duration::Seconds(2));
+  EXPECT_TRUE(run.known.Has(MemberNamed('b')));
+  EXPECT_FALSE(run.keeper.blocked());
+  run.RunFor(Duration::Millis(500));
+  EXPECT_FALSE(run.known.Has(MemberNamed('b')));
+}
+
+TEST(SyncKeeper, TheLastReplicaStaysWhileGrantsAreLateNowAndThen) {
+  KeeperRun run = WithSilentLastReplica();
+  for (int round = 0; round < 10; ++round) {
+    run.grants_come = true;
+    run.RunFor(Duration::Millis(1500));
+    run.grants_come = false;
+    run.RunFor(Duration::Millis(300));
+  }
+  EXPECT_TRUE(run.known.Has(MemberNamed('b')));
+  EXPECT_TRUE(run.keeper.blocked());
+}
+
+TEST(SyncKeeper, TheLastReplicaLeavesAtOnceIfItIsAtFault) {
+  KeeperRun run = WithSilentLastReplica();
+  run.grants_come = false;
+  run.standings[MemberNamed('b').node].is_at_fault = true;
+  run.RunFor(Duration::Millis(900));
+  EXPECT_FALSE(run.known.Has(MemberNamed('b')));
+}
+
+TEST(SyncKeeper, TheSetPrefersAnotherZoneToANearReplica) {
+  KeeperRun run({.target = 1, .minimum = 0}, {{MemberNamed('b'), 100}, {MemberNamed('c'), 100}});
+  run.standings = {
+      {MemberNamed('b').node, {.is_at_fault = false, .shares_zone = true}},
+      {MemberNamed('c').node, {.is_at_fault = false, .round_trip = Duration::Millis(5)}}};
+  run.RunFor(Duration::Seconds(3));
+  EXPECT_TRUE(run.known.Has(MemberNamed('c')));
+  EXPECT_FALSE(run.known.Has(MemberNamed('b')));
+}
+
+TEST(SyncKeeper, OnlyAClearlyNearerReplicaReplacesAMemberAndOnlyAfterTenSeconds) {
+  KeeperRun run({.target = 1, .minimum = 0}, {{MemberNamed('b'), 100}});
+  run.standings = {
+      {MemberNamed('b').node, {.is_at_fault = false, .round_trip = Duration::Millis(40)}},
+      {MemberNamed('c').node, {.is_at_fault = false, .round_trip = Duration::Millis(30)}}};
+  run.RunFor(Duration::Seconds(1));
+  run.facts.acks.push_back({MemberNamed('c'), 100});
+  run.RunFor(Duration::Seconds(30));
+  ASSERT_FALSE(run.known.Has(MemberNamed('c')));
+
+  run.standings[MemberNamed('c').node].round_trip = Duration::Millis(1);
+  run.RunFor(Duration::Seconds(9));
+  EXPECT_FALSE(run.known.Has(MemberNamed('c')));
+  run.RunFor(Duration::Seconds(2));
+  EXPECT_TRUE(run.known.Has(MemberNamed('c')));
+  EXPECT_FALSE(run.known.Has(MemberNamed('b')));
 }
 
 }  // namespace

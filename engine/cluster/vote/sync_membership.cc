@@ -14,12 +14,19 @@ namespace {
 
 using SyncPhase = SyncKeeper::Phase;
 
-constexpr Duration kSyncRepeat = Duration::Millis(100);
+// A little less than the time between two steps.
+constexpr Duration kSyncRepeat = Duration::Millis(90);
 // Commands wait this long for the first set of a term: two rounds of messages, each with a sync.
 constexpr Duration kOpeningPatience = Duration::Seconds(1);
 
 election_action::Tell SyncWarning(std::string line) {
   return {.warning = true, .line = std::move(line)};
+}
+
+election_action::Tell SetHasEnded() {
+  return SyncWarning(
+      "Synchronous replication of this shard has ended (target-sync-replicas is 0 on its "
+      "primary): a failover may lose acknowledged writes from now on.");
 }
 
 election_action::Tell MinimumNews(const SyncKeeper& keeper, const SyncOptions& options) {
@@ -64,7 +71,22 @@ bool SyncMembership::unfit() const {
 void SyncMembership::AcceptLoss() {
   objectors_.clear();
   accepts_loss_ = true;
+  judged_set_.reset();
   keeper_.Stop();
+}
+
+void SyncMembership::OnManualFailover(ManualMode mode) {
+  accepts_loss_ = MayLackWrites(mode);
+  judged_set_.reset();
+}
+
+bool SyncMembership::EndOutdatedLoss() {
+  if (!accepts_loss_) judged_set_.reset();
+  if (!judged_set_ || *judged_set_ == known_set()) return false;
+  judged_set_.reset();
+  accepts_loss_ = false;
+  keeper_.Stop();
+  return true;
 }
 
 bool SyncMembership::AllKnowSets() const {
@@ -125,6 +147,10 @@ SyncMembership::Needs SyncMembership::Step(const SyncFacts& facts, const NodeId&
                                            bool needs_term, ElectionActions& actions, Instant now) {
   CHECK(LeadsSet());
   const bool had_old_nodes = std::exchange(old_nodes_, !AllKnowSets());
+  if (old_nodes_ && !options_.sync.on()) {
+    EndBesideOldNodes(actions);
+    return {};
+  }
   if (old_nodes_ && !had_old_nodes) {
     actions.push_back(SyncWarning(
         "Synchronous replication needs every node of the cluster to be norn: this "
@@ -136,6 +162,44 @@ SyncMembership::Needs SyncMembership::Step(const SyncFacts& facts, const NodeId&
   if (before == SyncPhase::kIdle || stale || old_nodes_) BeginSet(needs_term, now);
   if (old_nodes_ || lease_.released()) return {};
   return StepKeeper(facts, successor, actions, now);
+}
+
+// Such nodes store no set, so none can be agreed. The set travels with later lease requests.
+void SyncMembership::EndBesideOldNodes(ElectionActions& actions) {
+  Stop();
+  objectors_.clear();
+  const SyncSet last = known_set();
+  if (!last.live()) return;
+  LearnSet(view_.self().shard,
+           {.term = std::max(last.term, record_.reign), .version = last.version + 1}, actions);
+  actions.push_back(SetHasEnded());
+}
+
+// Follows a shorter time at once, and a longer one slowly: a busy node is not far away.
+void SyncMembership::NoteRoundTrip(const NodeId& node, Instant now) {
+  const Instant sent = lease_.SentTo(node);
+  const ClusterNode* const member = view_.Find(node);
+  if (sent == Instant::Past() || member == nullptr || member->shard != view_.self().shard) return;
+  const Duration sample = now - sent;
+  Duration& known = round_trips_.try_emplace(node, sample).first->second;
+  known = std::min(sample, known + (sample - known) / 8);
+}
+
+SyncKeeper::Standing SyncMembership::StandingOf(const ClusterNode& node, const SyncFacts& facts,
+                                                Instant now) const {
+  const auto is_signed_by_node = [&](const SyncAck& ack) {
+    return ack.member.node == node.id && !known_set().Has(ack.member);
+  };
+  const auto round_trip = round_trips_.find(node.id);
+  // A replica that does not stand would be no successor.
+  return {.is_at_fault = node.told.no_failover || node.health == Health::kFailed ||
+                         detector_.IsGone(node.id) || detector_.IsBusy(node.id, now) ||
+                         node.data.loading || node.data.disk_stalled || node.data.refuses_sync ||
+                         std::ranges::count(facts.declined, node.id) > 0 ||
+                         std::ranges::any_of(facts.acks, is_signed_by_node),
+          .never_stands = node.is_read_only_copy(),
+          .shares_zone = std::ranges::count(facts.in_own_zone, node.id) > 0,
+          .round_trip = round_trip == round_trips_.end() ? Duration() : round_trip->second};
 }
 
 void SyncMembership::WarnIfUnfit(ElectionActions& actions) {
@@ -160,21 +224,29 @@ SyncMembership::Needs SyncMembership::StepKeeper(const SyncFacts& facts, const N
   });
   std::set<NodeId> down;
   std::set<NodeId> busy;
+  std::map<NodeId, SyncKeeper::Standing> standings;
   for (const ClusterNode* node : view_.MembersOf(self.shard)) {
+    standings[node->id] = StandingOf(*node, facts, now);
     if (node->health == Health::kFailed) down.insert(node->id);
     if (detector_.IsBusy(node->id, now)) busy.insert(node->id);
   }
+  std::erase_if(round_trips_, [&](const auto& entry) { return !standings.contains(entry.first); });
+  const Instant voted_until = lease_.VotedUntil();
   SyncSet known = known_set();
   const bool opens = keeper_.phase() == SyncPhase::kRead;
   const bool outsider = !known.Admits(OwnMember());
   const bool is_overtaken = opens && known.term > record_.reign;
   if (is_overtaken) view_.ObserveEpoch(known.term);
-  const SyncKeeper::Inputs inputs{.options = options_.sync,
-                                  .facts = of_shard,
-                                  .down = down,
-                                  .successor = successor,
-                                  .patience = std::max(options_.long_timeout(), SyncKeeper::kStall),
-                                  .busy = std::move(busy)};
+  const SyncKeeper::Inputs inputs{
+      .options = options_.sync,
+      .facts = of_shard,
+      .down = down,
+      .successor = successor,
+      .patience = std::max(options_.long_timeout(), SyncKeeper::kStall),
+      .busy = std::move(busy),
+      .standings = std::move(standings),
+      .granted_at = voted_until == Instant::Past() ? voted_until : voted_until - options_.lease(),
+      .is_decisive = view_.voters().IsDecisive()};
   const bool had_too_few = keeper_.too_few();
   const bool changed = keeper_.Step(inputs, known, now);
   if (keeper_.too_few() != had_too_few) actions.push_back(MinimumNews(keeper_, options_.sync));
@@ -186,16 +258,18 @@ SyncMembership::Needs SyncMembership::StepKeeper(const SyncFacts& facts, const N
     accepts_loss_ = false;
     if (outsider && view_.HoldsKeys(self)) {
       actions.push_back(SyncWarning(
-          "This node leads by an operator's order without being in the in-sync set: acknowledged "
-          "writes that it lacks are lost."));
+          judged_set_ ? "This node leads as the furthest copy: only writes that were on no "
+                        "member's disk can be missing."
+                      : "This node leads by an operator's order without being in the in-sync set: "
+                        "acknowledged writes that it lacks are lost."));
     }
   }
   const bool due = changed || now >= asked_at_ + kSyncRepeat;
-  return {.new_term = is_overtaken, .lease_request = keeper_.asks() && due};
+  return {.new_term = is_overtaken, .lease_request = (keeper_.asks() || keeper_.probes()) && due};
 }
 
 void SyncMembership::OnLeaseRequested(Instant now) {
-  if (keeper_.asks()) asked_at_ = now;
+  if (keeper_.asks() || keeper_.probes()) asked_at_ = now;
 }
 
 void SyncMembership::OnGrant(const LeaseGrant& grant, bool needs_term, ElectionActions& actions,
@@ -209,6 +283,7 @@ void SyncMembership::OnGrant(const LeaseGrant& grant, bool needs_term, ElectionA
     }
     return;
   }
+  NoteRoundTrip(grant.voter, now);
   SyncSet known = known_set();
   if (keeper_.OnGrant(grant.voter, grant.set, known)) LearnSet(view_.self().shard, known, actions);
   // S1: this node's own grant comes before its save, and may be a quorum by itself. A step after the save counts it.
@@ -224,9 +299,7 @@ void SyncMembership::CountGrants(ElectionActions& actions) {
   if (!keeper_.serves()) return;
   const SyncSet& agreed = keeper_.agreed();
   if (!agreed.live()) {
-    actions.push_back(SyncWarning(
-        "Synchronous replication of this shard has ended (target-sync-replicas is 0 on its "
-        "primary): a failover may lose acknowledged writes from now on."));
+    actions.push_back(SetHasEnded());
     return;
   }
   actions.push_back(

@@ -1,10 +1,12 @@
 #pragma once
 // A node's membership in its shard's in-sync set. Carries the set between the keeper, the voters' messages and the stored record, and
-// knows whether this node may lead with its data. The rules S1 to S9 are in sync_keeper.h.
+// knows whether this node may lead with its data. The rules S1 to S11 are in sync_keeper.h.
 //
 // Pure; a part of Election.
 
 #include <cstdint>
+#include <map>
+#include <optional>
 #include <set>
 
 #include "engine/base/time.h"
@@ -46,7 +48,11 @@ class SyncMembership {
   // Tells whether that failover of this node may lose acknowledged writes.
   bool MayLackWrites(ManualMode mode) const;
   // An operator has ordered that failover, and so accepts such a loss.
-  void OnManualFailover(ManualMode mode) { accepts_loss_ = MayLackWrites(mode); }
+  void OnManualFailover(ManualMode mode);
+  // That order came from Y8 of member/shard_recovery.h, which has judged only the set that is known now.
+  void LimitLossToKnownSet() { judged_set_ = known_set(); }
+  // Withdraws such an order if a later set is known. Returns true if it does.
+  bool EndOutdatedLoss();
   bool accepts_loss() const { return accepts_loss_; }
   // V7 of voter.h. `asks_for_votes`: a ballot of this node is open.
   void OnOutsiderDenied(const NodeId& voter, bool asks_for_votes, ElectionActions& actions);
@@ -94,6 +100,10 @@ class SyncMembership {
   friend struct StateFields;
 
   bool IsSetQuorum(const std::set<NodeId>& voters) const;
+  void EndBesideOldNodes(ElectionActions& actions);
+  void NoteRoundTrip(const NodeId& node, Instant now);
+  SyncKeeper::Standing StandingOf(const ClusterNode& node, const SyncFacts& facts,
+                                  Instant now) const;
   Needs StepKeeper(const SyncFacts& facts, const NodeId& successor, ElectionActions& actions,
                    Instant now);
 
@@ -112,6 +122,8 @@ class SyncMembership {
   bool told_unfit_ = false;
   Instant asked_at_ = Instant::Past();
   std::set<NodeId> objectors_;  // voters that denied this primary a new term, as an outsider
+  std::optional<SyncSet> judged_set_;
+  std::map<NodeId, Duration> round_trips_;  // of lease requests, to the members of the shard
 };
 
 }  // namespace norn::cluster

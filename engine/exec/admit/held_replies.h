@@ -30,6 +30,11 @@ bool NeedsLease(const CommandRef& command, const Session& session);
 // primary that serves nothing.
 bool TouchesData(const CommandRef& command);
 
+// Tells whether the command's reply must wait for the log and the replicas' sockets.
+inline bool AwaitsLog(const CommandRef& command, bool reads_await_log) {
+  return Reaches(*command.spec) || (__builtin_expect(reads_await_log, 0) && NeedsLease(command));
+}
+
 class HeldReplies {
  public:
   // Notes that the next reply begins at this byte. Unless a reply is held already, the bytes before

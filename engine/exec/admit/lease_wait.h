@@ -1,6 +1,7 @@
 #pragma once
 // Decides whether a command waits for the next lease of a primary whose lease has lapsed.
 
+#include "engine/config/durability.h"
 #include "engine/exec/admit/redirect.h"
 #include "engine/exec/admit/script_flags.h"
 
@@ -13,12 +14,14 @@ inline bool AwaitsLease(const CommandRef& command, const Session& session,
   constexpr Duration kMargin = Duration::Millis(2);
   const cluster::WriteFence& fence = state.fence;
   if (fence.awaited_until == Instant::Past() || !state.routes.is_primary) return false;
-  if ((command.spec->flags & (kReadonly | kPubSub)) != 0 && !fence.reads) return false;
+  const bool fences_reads = fence.reads && !config::AllowsReadsWithoutLease(state.options());
+  if ((command.spec->flags & (kReadonly | kPubSub)) != 0 && !fences_reads) return false;
   const Instant now = state.env.clock().Now();
   if (now + kMargin < fence.until || now >= fence.awaited_until) return false;
   const SlotId slot{command.slot};
   if (!state.routes.ShardServes(slot) && !state.routes.importing.contains(slot)) return false;
-  return fence.reads || (FlagsWithScripts(command, session, state) & (kWrite | kMayReplicate)) != 0;
+  return fences_reads ||
+         (FlagsWithScripts(command, session, state) & (kWrite | kMayReplicate)) != 0;
 }
 
 }  // namespace norn

@@ -1,4 +1,5 @@
 #include "engine/exec/admit/redirect.h"
+#include "engine/config/durability.h"
 
 #include <fmt/format.h>
 
@@ -421,6 +422,7 @@ std::string FenceText(bool write, const Session& session, const ExecutorState& s
   if (fence.refusal == Why::kUnfit) {
     return "CLUSTERDOWN This primary may lack acknowledged writes: see its log";
   }
+  if (!write && config::AllowsReadsWithoutLease(state.options())) return {};
   if (now >= fence.until && (write || !NORN_PLANTED("sync-unfenced-read"))) {
     return "CLUSTERDOWN The cluster is down";
   }
@@ -562,36 +564,6 @@ std::string FenceTextAfter(const SlotVerdict& verdict, bool write, const Session
   return FenceText(write, session, state, now);
 }
 
-bool NamesExpired(const CommandRef& command, const Surveyed& surveyed, ExecutorState& state,
-                  const Moment& moment) {
-  return !surveyed.query.keyless &&
-         std::ranges::any_of(surveyed.keys, [&](const PlacedKey& placed) {
-           const Key key = state.view().MakeKey(placed.key);
-           const EntryRef found = state.view().DbFor(key, placed.db).Peek(key);
-           return found && (found->ExpiredAt(moment.now_ms) ||
-                            (!found->IsCold() && ReadsExpiredField(*command.spec, command.Words(),
-                                                                   *found, moment.now_ms)));
-         });
-}
-
-// Tells whether a replica must send the client to its primary because a key has expired. The
-// replica may not hide that key (S9 of sync_keeper.h), and should not show it. The primary erases
-// the key before it answers.
-bool LeavesToPrimary(const CommandRef& command, const Surveyed& surveyed, ExecutorState& state,
-                     const Moment& moment) {
-  if (state.options().target_sync_replicas == 0 || moment.expires) return false;
-  if (state.routes.is_primary || state.routes.primary == kNoRoute) return false;
-  return NamesExpired(command, surveyed, state, moment);
-}
-
-// Tells whether a read would erase an expired key while no write can be committed. Such a read is
-// refused like a write (S9 of sync_keeper.h).
-bool ErasesInVain(const CommandRef& command, const Surveyed& surveyed, const Session& session,
-                  ExecutorState& state, const Moment& moment) {
-  return state.fence.StopsCommits() && !session.skips_commits && moment.expires &&
-         NamesExpired(command, surveyed, state, moment);
-}
-
 std::string TextInScript(SlotAnswer answer, const CommandSpec& spec) {
   switch (answer) {
     case SlotAnswer::kDownForWrites:
@@ -638,22 +610,12 @@ struct SlotRefusal {
   Refusal told = {};                       // empty: the command may run
 };
 
-// A replica shows expired keys to a client that cannot be redirected, until the primary erases
-// them.
 Refusal RefusalUnderLocksOfOneShard(const CommandRef& command, const Session& session,
-                                    ExecutorState& state, Moment moment, Instant now) {
+                                    const ExecutorState& state, Instant now) {
   const SlotId slot{command.slot};
-  DataUse use = DataUseOf(command, session);
+  const DataUse use = DataUseOf(command, session);
   Refusal refusal = RefusalByRole(use, slot, session, state.routes);
   if (!refusal.empty()) return refusal;
-  const bool minds_expiry =
-      state.routes.is_primary ? state.fence.StopsCommits() : session.endpoint.routed;
-  if (const auto surveyed = minds_expiry ? Survey(command, session, state) : std::nullopt) {
-    if (LeavesToPrimary(command, *surveyed, state, moment)) {
-      return RefusalOf({SlotAnswer::kAsk, state.routes.primary}, slot, state.routes, session);
-    }
-    use.write |= ErasesInVain(command, *surveyed, session, state, moment);
-  }
   return Refusal(TextWithoutLease(use.write, session, state, now));
 }
 
@@ -688,13 +650,8 @@ SlotRefusal SlotRefusalUnderLocks(const CommandRef& command, const Session& sess
   if (verdict.answer == SlotAnswer::kAsk && (query.write || query.scripted)) {
     for (const PlacedKey& placed : surveyed->keys) on_ask(state, placed.db, placed.key);
   }
-  if (!Refuses(verdict) && LeavesToPrimary(command, *surveyed, state, moment)) {
-    verdict = {SlotAnswer::kAsk, state.routes.primary};
-  }
   if (!Refuses(verdict) && OnlyChannels(surveyed->query)) return {};
-  const bool write =
-      surveyed->query.write || ErasesInVain(command, *surveyed, session, state, moment);
-  std::string fenced = FenceTextAfter(verdict, write, session, state, now);
+  std::string fenced = FenceTextAfter(verdict, query.write, session, state, now);
   if (!fenced.empty() || !Refuses(verdict)) return {verdict.answer, Refusal(std::move(fenced))};
   return {verdict.answer, RefusalOf(verdict, surveyed->query.slot, state.routes, session)};
 }
@@ -705,7 +662,7 @@ Refusal RedirectUnderLocks(const CommandRef& command, const Session& session, Ex
                            Moment moment, Instant now, OnRedirectedWrite on_ask) {
   if (ServesAtAGlance(command, state, now)) return {};
   if (state.single_server) {
-    return RefusalUnderLocksOfOneShard(command, session, state, moment, now);
+    return RefusalUnderLocksOfOneShard(command, session, state, now);
   }
   return SlotRefusalUnderLocks(command, session, state, moment, now, on_ask).told;
 }

@@ -137,6 +137,11 @@ struct ExecutorState {
   bool waits_for_commits() const {
     return options().target_sync_replicas != 0 && options().durability_max_lag == 0;
   }
+  // Tells whether a reply that shows data waits for the sync of the log. It does not wait for a disk
+  // that has failed.
+  bool ReadsAwaitLog() const { return syncs_before_reads && !condition.log_broken; }
+  // Tells whether subscribers hear of a write only once it is safe.
+  bool holds_events() const { return waits_for_commits() || syncs_before_reads; }
   bool HoldsMessageOf(const Session& session) const {
     return session.held_message > messages_released;
   }
@@ -185,7 +190,7 @@ struct ExecutorState {
   cluster::SlotSet stable_slots;      // the slots that this primary serves without further checks
   cluster::WriteFence fence;          // by AdoptFence
   EffectSink* effect_sink = nullptr;  // null: there is neither a replica nor an AOF
-  EventHold* event_hold = nullptr;    // null until synchronous replication is first switched on
+  EventHold* event_hold = nullptr;    // null until replication has started
   uint64_t messages_held = 0;         // given to event_hold
   uint64_t messages_released = 0;
   EffectLog effects;  // recorded here, and not yet in the journal
@@ -196,6 +201,7 @@ struct ExecutorState {
   Pause pause;                                  // by CLIENT PAUSE
   uint8_t write_holds = 0;                      // bits of WriteHold
   bool events_stopped = false;                  // a forced stop has halted scripts and transactions
+  bool syncs_before_reads = false;              // appendfsync always, and no commit waits for that
   bool logs_writes = false;                     // the append-only log is on, or about to be
   std::list<BlockedOnKeys*> blocked_commands;   // of its clients
   bool serving_waiters = false;                 // inside ServeWaiters

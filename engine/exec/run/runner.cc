@@ -47,13 +47,12 @@ void AddOwnWords(const CommandRef& command, DbIndex db, bool renames, EffectLog*
   effects->TakeFrom(for_log, EffectLog::Audience::kLog);
 }
 
-// Tells whether a command could only hide what has expired, which S9 of sync_keeper.h forbids.
-// Searches change no keyspace. While no write can be committed, a read without keys that erased one
-// would fail, and so would all later ones.
-bool CannotEraseExpired(const CommandSpec& spec, bool node_deletes, bool stuck) {
-  if (NORN_PLANTED("sync-hidden-key")) return false;
-  if (stuck && spec.key_spec_count == 0 && spec.Has(kReadonly)) return true;
-  return !node_deletes || TakesOwnTokens(spec, /*in_cluster=*/false);
+// Searches change no keyspace. While no write can be committed, a read that erased a key would
+// fail, and so would all later ones of its slot.
+bool MustHideExpired(const CommandSpec& spec, const Session& session, const ExecutorState& state) {
+  if (NORN_PLANTED("sync-hidden-key")) return true;
+  return (state.fence.StopsCommits() && !session.skips_commits) ||
+         (!spec.Has(kWrite) && TakesOwnTokens(spec, /*in_cluster=*/false));
 }
 
 // Tells whether the memory budget refuses a client's write on a replica, and then replies the
@@ -389,19 +388,16 @@ void Runner::TellOthers(const CommandRef& command, const Session& session, DbInd
 
 Moment Runner::MomentOf(const CommandRef& command, const Session& session) const {
   const bool importing = state_.options().import_mode;
-  // A pause keeps the dataset and the replication offset as they are. Synchronous replication may
-  // not hide a key, so it erases.
+  // A pause keeps the dataset and the replication offset as they are. A synchronous primary erases
+  // all the same (S9 of sync_keeper.h), unless no write can be committed.
   const bool client_pause =
       __builtin_expect(state_.pause.mode != PauseMode::kNone, 0) && instant() < state_.pause.until;
-  const bool paused =
-      (client_pause || state_.write_holds != 0) && state_.options().target_sync_replicas == 0;
+  const bool paused = state_.options().target_sync_replicas == 0
+                          ? client_pause || state_.write_holds != 0
+                          : MustHideExpired(*command.spec, session, state_);
   const bool deletes =
       (!state_.condition.replica && !importing && !paused) || command.spec->Has(kWrite);
-  const bool shows_expired =
-      session.from_primary || (importing && session.import_source) ||
-      (state_.options().target_sync_replicas != 0 &&
-       CannotEraseExpired(*command.spec, deletes,
-                          state_.fence.StopsCommits() && !session.skips_commits));
+  const bool shows_expired = session.from_primary || (importing && session.import_source);
   return {.now_ms = wall().unix_ms(),
           .touch = !session.no_touch,
           .count = true,
@@ -474,7 +470,7 @@ void Runner::JournalAndNotify(uint32_t partition) {
     state_.key_events.Take();
     return;
   }
-  const bool held = state_.event_hold != nullptr && state_.waits_for_commits();
+  const bool held = state_.event_hold != nullptr && state_.holds_events();
   const auto tell = [&](uint32_t partition, KeyEvents& events) {
     if (events.empty()) return;
     std::vector<KeyEvent> taken = events.Take();

@@ -3,6 +3,7 @@
 #include <algorithm>
 #include "engine/base/plant.h"
 #include "engine/exec/admit/cold_gate.h"
+#include "engine/exec/admit/held_replies.h"
 #include "engine/exec/admit/held_writes.h"
 #include "engine/exec/admit/lease_wait.h"
 #include "engine/exec/admit/routing.h"
@@ -12,9 +13,9 @@
 namespace norn {
 namespace {
 
-void NoteCommand(const CommandSpec& spec, Session& session) {
-  session.last_command = &spec;
-  session.wrote |= Reaches(spec);
+void NoteCommand(const CommandRef& command, const ExecutorState& state, Session& session) {
+  session.last_command = command.spec;
+  session.wrote |= AwaitsLog(command, state.ReadsAwaitLog());
   ++session.commands_processed;
 }
 
@@ -41,7 +42,7 @@ size_t Wave::TakeLocks(std::span<CommandRef> commands, bool uses_copies) {
 
 [[gnu::always_inline]] inline Wave::Need Wave::RunOne(const CommandRef& command, Session& session,
                                                       ReplyWriter& reply) {
-  NoteCommand(*command.spec, session);
+  NoteCommand(command, state_, session);
   if (ChangesHeldValue(command, session.db, state_)) return Need::kWait;
   if (__builtin_expect(state_.tier != nullptr, 0) && WaitsForTier(command, session.db, state_))
     return Need::kWait;
@@ -68,7 +69,7 @@ bool Wave::ServeFromCopy(const CommandRef& command, Session& session, ReplyWrite
   // wave's earlier writes.
   runner_.Settle();
   if (!copies_.ServeGet(command, session, reply)) return false;
-  NoteCommand(*command.spec, session);
+  NoteCommand(command, state_, session);
   return true;
 }
 
@@ -85,7 +86,7 @@ Wave::End Wave::Run(std::span<CommandRef> commands, Session& session, ReplyWrite
   for (bool stops = false; end.ran < commands.size() && !stops && end.next == Need::kNothing;) {
     const size_t together = TakeLocks(commands.subspan(end.ran), uses_copies);
     if (together == 0) {
-      NoteCommand(*commands[end.ran].spec, session);
+      NoteCommand(commands[end.ran], state_, session);
       return {.ran = end.ran, .next = Need::kWait};
     }
     if (together > 1) PrefetchKeys(&commands[end.ran], together, state_, session.db);

@@ -94,6 +94,7 @@ void Send(CommandContext& c, bool sharded) {
   const uint64_t elsewhere = sharded ? 0 : ReceiversElsewhere(c, c.word(1));
   if (c.node.HoldMessage(c.session, {sharded, c.word(1), c.word(2)})) {
     const uint64_t here = c.node.pubsub().Audience(sharded, c.word(1));
+    if (c.node.cluster() == nullptr) c.effect.OnReplicas();
     return c.reply.Integer(static_cast<int64_t>(here + elsewhere));
   }
   const uint64_t receivers = c.node.pubsub().Publish(sharded, c.word(1), c.word(2));

@@ -150,7 +150,8 @@ void AddLogSizes(InfoLines& lines, const persist::AofInfo& aof) {
       .Add("aof_pending_rewrite", aof.aof_pending_rewrite ? 1 : 0)
       .Add("aof_buffer_length", aof.aof_buffer_length)
       .Add("aof_pending_bio_fsync", aof.aof_pending_bio_fsync)
-      .Add("aof_delayed_fsync", aof.aof_delayed_fsync);
+      .Add("aof_delayed_fsync", aof.aof_delayed_fsync)
+      .Add("aof_first_rewrite", aof.aof_first_rewrite);
 }
 
 }  // namespace
@@ -181,6 +182,8 @@ std::string InfoPersistence(const InfoFacts& facts) {
       .Add("aof_rewrites_consecutive_failures", p.aof.aof_rewrites_consecutive_failures)
       .Add("aof_last_write_status", OkOrErr(p.aof.aof_last_write_status));
   if (p.aof.aof_enabled) AddLogSizes(lines, p.aof);
+  if (!p.aof_off_by.empty()) lines.Add("aof_off_by", p.aof_off_by);
+  lines.Add("aside_files", p.aside_files).Add("aside_files_deleted", p.aside_files_deleted);
   if (p.loading) AddLoading(lines, p);
   return lines.Take() + facts.archive;
 }

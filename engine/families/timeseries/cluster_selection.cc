@@ -15,7 +15,6 @@
 #include "engine/command/node_control.h"
 #include "engine/command/slot_gather.h"
 #include "engine/families/cluster_links.h"
-#include "engine/families/expiry_rule.h"
 #include "engine/families/timeseries/selection.h"
 #include "engine/families/timeseries/series_handlers.h"
 #include "engine/families/timeseries/series_keys.h"
@@ -140,10 +139,8 @@ PartSelection SelectPart(CommandContext& c, PeerLinks& links) {
   if (!asked || !invited) return {"the request of a node is damaged"};
   const absl::StatusOr<SeriesQuery> query = ParseLabelQuery(c.word(3), c.words.subspan(4));
   if (!query.ok()) return {std::string(MessageOf(query.status()))};
-  // Deletions by an admin command are not propagated. So it erases no expired series, and where hiding one is not allowed (S9 of
-  // engine/cluster/vote/sync_keeper.h), shows it.
+  // Deletions by an admin command are not propagated. So it erases no expired series.
   c.moment.deletes_expired = false;
-  if (ErasesExpired(c)) c.moment.expires = false;
   const PeerLinks::Holding holding = links.Held(PeerLinks::Use::kRead);
   const SlotSet slots = *asked & (holding.owned | (holding.importing & *invited));
   absl::StatusOr<Selection> selection =

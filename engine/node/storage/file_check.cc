@@ -191,7 +191,7 @@ FileCheck::Result FileCheck::Run(const std::string& path, bool repair) {
   // The server may run as another user, who could not remove them.
   for (const std::string& lock_path : lock_files) UnlockLog(disk(), lock_path);
   if (!locked.ok()) return result;
-  // The options of a start decide whether it loads the log or the snapshot beside it.
+  // A start may load the log or the snapshot beside it (start_choice.h).
   const std::string snapshot = JoinPath(path, options().dbfilename);
   if (file == path || file == snapshot) return result;
   const absl::StatusOr<bool> has_snapshot = persist::FileExists(disk(), snapshot);
@@ -249,6 +249,10 @@ FileCheck::Result FileCheck::CheckManifest(const persist::AofNames& names, bool 
     const auto unlisted = persist::FindUnlistedIncrs(disk(), names, *manifest);
     if (!unlisted.ok()) return Fail(unlisted.status());
     if (!unlisted->empty()) manifest = persist::CutManifestError(names, unlisted->front());
+  }
+  if (manifest.ok() && !manifest->empty()) {
+    if (absl::Status base = persist::CheckUnlistedBase(disk(), names, *manifest); !base.ok())
+      manifest = base;
   }
   if (manifest.ok()) return CheckLog(names, *manifest, true, repair);
   if (!absl::IsInvalidArgument(manifest.status())) return Fail(manifest.status());

@@ -130,14 +130,16 @@ absl::StatusOr<std::optional<persist::RdbInfo>> FileLoader::LoadSnapshot(StagedD
   return std::move(loaded->info);
 }
 
-absl::Status FileLoader::LoadLog(StagedDataset& dataset, persist::AofLoadResult* result) {
+absl::Status FileLoader::LoadLog(StagedDataset& dataset, bool takes_old_style,
+                                 persist::AofLoadResult* result) {
   LogTarget target(*this, dataset);
   auto loaded = persist::LoadAof(
       context_.disk(), context_.LogNames(),
       {.load_truncated = options().aof_load_truncated,
        // It may have been higher, or as high as by default, when the log was written.
        .word_bytes_max = std::max(persist::AofLoadOptions().word_bytes_max,
-                                  static_cast<uint64_t>(options().proto_max_bulk_len))},
+                                  static_cast<uint64_t>(options().proto_max_bulk_len)),
+       .takes_old_style = takes_old_style},
       target);
   if (!loaded.ok()) {
     return WithRepair(loaded.status(), options(), context_.start_dir(),
@@ -147,8 +149,9 @@ absl::Status FileLoader::LoadLog(StagedDataset& dataset, persist::AofLoadResult*
   if (result->cut_bytes > 0) {
     context_.logger().Warning(
         "The append-only log ended in an incomplete command or transaction: truncated {} bytes of "
-        "{} at offset {}, saved in {}",
-        result->cut_bytes, result->cut_path, result->cut_offset, result->kept_path);
+        "{} at offset {}, {}",
+        result->cut_bytes, result->cut_path, result->cut_offset,
+        result->kept_path.empty() ? "with no room to save them" : "saved in " + result->kept_path);
   }
   // With appendfsync always, or a data id for written bytes, a crash tears only what was not acknowledged. Any other data id stems from a
   // clean shutdown, which tears nothing.

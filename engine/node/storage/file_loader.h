@@ -34,7 +34,8 @@ class FileLoader {
   absl::StatusOr<std::optional<persist::RdbInfo>> LoadSnapshot(StagedDataset& dataset);
   // The result's manifest is empty if there is no log. The caller holds the log's lock: loading cuts off a torn tail, which may be
   // what another process is writing. Parks.
-  absl::Status LoadLog(StagedDataset& dataset, persist::AofLoadResult* result);
+  absl::Status LoadLog(StagedDataset& dataset, bool takes_old_style,
+                       persist::AofLoadResult* result);
 
   uint64_t loaded_bytes() const { return loaded_bytes_; }
   // Sets the figures of the running or last load.

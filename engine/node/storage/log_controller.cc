@@ -10,8 +10,10 @@
 #include "engine/base/plant.h"
 #include "engine/base/status.h"
 #include "engine/config/budget_plan.h"
+#include "engine/config/durability.h"
 #include "engine/fiber/spawn.h"
 #include "engine/node/storage/log_lock.h"
+#include "engine/node/storage/start_choice.h"
 #include "engine/persist/aof/block_sink.h"
 #include "engine/persist/file_sink.h"
 
@@ -37,6 +39,7 @@ persist::AofOptions LogController::LogOptions() const {
   if (const uint64_t budget = config::BufferBudget(o); budget != 0) {
     log.unsynced_bytes_max = budget / 16;
   }
+  log.is_default = !config::IsAppendOnlySet(o);
   log.timestamps = o.aof_timestamp_enabled;
   log.keep_history = o.aof_disable_auto_gc;
   log.growth.percentage = o.auto_aof_rewrite_percentage;
@@ -150,20 +153,74 @@ void LogController::Switch(bool on) {
   }
 }
 
+// The log of another server has not ended, whether or not that server runs.
+bool LogController::MayEndLog(const persist::SnapshotMark& snapshot) {
+  if (log_->state() == persist::AofLog::State::kOn) return true;
+  const auto manifest = persist::LoadManifest(context_.disk(), log_->names());
+  return manifest.ok() && !manifest->empty() && !manifest->is_superseded &&
+         MayBeOwnLog(*manifest, snapshot) && TryLock().ok();
+}
+
 void LogController::MarkEnded() {
-  if (log_->state() != persist::AofLog::State::kOn) {
-    const absl::StatusOr<bool> exists =
-        persist::FileExists(context_.disk(), log_->names().ManifestPath());
-    if (exists.ok() && !*exists) return;
-    // A log that another process writes is not this server's, and has not ended.
-    if (!TryLock().ok()) return;
-  }
+  if (!MayEndLog(found_snapshot_)) return;
   if (const absl::Status marked = log_->MarkEnded(); !marked.ok()) {
     context_.logger().Warning(
         "Could not note in {} that this log ends here ({}): a start with appendonly yes would "
         "take it for complete",
         log_->names().ManifestPath(), MessageOf(marked));
   }
+}
+
+// ---- the snapshots beside the log ----
+
+void LogController::NoteFoundSnapshot(const persist::SnapshotMark& snapshot,
+                                      std::vector<persist::SnapshotMark> named) {
+  found_snapshot_ = snapshot;
+  snapshots_beside_ = std::move(named);
+  std::erase_if(snapshots_beside_,
+                [&](const auto& other) { return other.path_hash == snapshot.path_hash; });
+  snapshots_beside_.push_back(snapshot);
+  log_->SetSnapshots(snapshots_beside_, persist::AofLog::Ending::kNone).IgnoreError();
+}
+
+absl::Status LogController::BeforeSnapshot(const persist::SnapshotMark& snapshot) {
+  using Ending = persist::AofLog::Ending;
+  // CONFIG SET can give each snapshot another name. The next start reads that of this start, or the latest.
+  constexpr size_t kSnapshotsMax = 16;
+  const auto is_expendable = [this](const persist::SnapshotMark& other) {
+    return other != found_snapshot_;
+  };
+  if (snapshots_beside_.size() >= kSnapshotsMax)
+    snapshots_beside_.erase(std::ranges::find_if(snapshots_beside_, is_expendable));
+  std::erase(snapshots_beside_, snapshot);
+  snapshots_beside_.push_back(snapshot);
+  const Ending ending = MayEndLog(snapshot) ? Ending::kEnded : Ending::kNone;
+  const absl::Status status = log_->SetSnapshots(snapshots_beside_, ending);
+  // Only a log that takes writes gets ahead of this snapshot.
+  return log_->state() == persist::AofLog::State::kOn && log_->ok() ? status : absl::OkStatus();
+}
+
+void LogController::AfterSnapshot(const persist::SnapshotMark& snapshot) {
+  using Ending = persist::AofLog::Ending;
+  if (snapshot.path_hash == found_snapshot_.path_hash) found_snapshot_ = snapshot;
+  std::erase_if(snapshots_beside_, [&](const persist::SnapshotMark& other) {
+    return other.path_hash == snapshot.path_hash && other != snapshot;
+  });
+  // The snapshot has the writes of a log only if this process has loaded or written that log.
+  const bool has_its_writes = left_log_ || log_->loaded_end().has_value();
+  const Ending ending = !MayEndLog(snapshot) ? Ending::kNone
+                        : has_its_writes     ? Ending::kSuperseded
+                                             : Ending::kEnded;
+  log_->SetSnapshots(snapshots_beside_, ending).IgnoreError();
+}
+
+void LogController::RepeatFailedUpdate() {
+  if (log_->has_stored_snapshots() || context_.Now() < next_update_at_) return;
+  next_update_at_ = Instant::Never();
+  SpawnFiber(context_.env().executor(), [this] {
+    log_->UpdateManifest().IgnoreError();
+    next_update_at_ = context_.Now() + Duration::Seconds(1);
+  });
 }
 
 // ---- rewrites ----
@@ -236,9 +293,11 @@ absl::Status LogController::WriteBase(const std::string& path) {
   absl::Status status = request.format == SnapshotFormat::kRdb ? snapshots_.Write(request, sink)
                                                                : snapshots_.Write(request, blocks);
   if (!begun.has_value()) return FailBeforeCut(status);
-  if (begun->ok()) begun = log_->AwaitRewriteBegun();
-  status.Update(*begun);
   if (status.ok()) status = sink.Flush();
+  // The log gives up a failing file only for a base that the disk has.
+  if (status.ok() && !log_->ok()) status = (*file)->Sync();
+  if (begun->ok()) begun = log_->AwaitRewriteBegun(/*has_base=*/status.ok());
+  status.Update(*begun);
   return status;
 }
 

@@ -10,6 +10,7 @@
 #include <set>
 #include <string>
 #include <string_view>
+#include <vector>
 
 #include "engine/command/node_control.h"
 #include "engine/node/storage/snapshot.h"
@@ -38,7 +39,7 @@ class LogController : private JournalListener {
   void Start();
   bool started() const { return log_ != nullptr; }
   bool logs_writes() const { return started() && log_->state() != persist::AofLog::State::kOff; }
-  bool broken() const { return logs_writes() && !log_->ok(); }
+  bool broken() const { return started() && log_->RefusesWrites(); }
   // A log that this process wrote was switched off. A start with appendonly yes still loads it.
   bool left_log() const { return left_log_; }
   // The log is being switched on or off.
@@ -57,6 +58,14 @@ class LogController : private JournalListener {
   void BeginSwitch();
   // Notes in the manifest that later writes are not in this log, unless another process writes it. Parks.
   void MarkEnded();
+  // At the start: the snapshot that lies there, and those that a loaded manifest names. Parks.
+  void NoteFoundSnapshot(const persist::SnapshotMark& snapshot,
+                         std::vector<persist::SnapshotMark> named);
+  // N1 of start_choice.h: around the rename of a finished snapshot. After an error it must not replace the old one. Both park.
+  absl::Status BeforeSnapshot(const persist::SnapshotMark& snapshot);
+  void AfterSnapshot(const persist::SnapshotMark& snapshot);
+  // Stores the manifest in the background if an earlier try has failed.
+  void RepeatFailedUpdate();
   // Syncs the log. Gives up if the disk keeps failing, or after shutdown-timeout if `request` is or becomes forced. Parks.
   absl::Status FlushBeforeExit(const ShutdownRequest& request);
 
@@ -81,6 +90,7 @@ class LogController : private JournalListener {
   void Die(const absl::Status& status);
   void WarnIfDirChanged();
   void Switch(bool on);
+  bool MayEndLog(const persist::SnapshotMark& snapshot);
   absl::Status Rewrite();
   // Counts `status` as a failed rewrite, unless it is a cancellation, and returns it.
   absl::Status FailBeforeCut(absl::Status status);
@@ -101,6 +111,10 @@ class LogController : private JournalListener {
   bool awaits_journal_ = false;  // Switch, before the first rewrite
   bool rewriting_ = false;
   bool cancel_rewrite_ = false;
+
+  persist::SnapshotMark found_snapshot_;
+  std::vector<persist::SnapshotMark> snapshots_beside_;  // the latest last
+  Instant next_update_at_ = Instant::Past();
 
   std::set<std::string> locks_;  // the paths of those that are held
   std::string reserved_lock_;    // by a CONFIG SET that is under way

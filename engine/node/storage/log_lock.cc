@@ -11,7 +11,7 @@ std::string LogLockPath(const persist::AofNames& names) {
 absl::Status LogInUseError(const persist::AofNames& names) {
   return absl::FailedPreconditionError(fmt::format(
       "The append-only log is in use by another process, which has locked {}. Stop that process, "
-      "or use another dir, appenddirname or appendfilename.",
+      "or use another dir (--dir), appenddirname or appendfilename.",
       LogLockPath(names)));
 }
 

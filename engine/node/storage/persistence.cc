@@ -6,6 +6,8 @@
 
 #include "engine/base/plant.h"
 #include "engine/base/status.h"
+#include "engine/config/budget_plan.h"
+#include "engine/config/durability.h"
 #include "engine/exec/admit/routing.h"
 #include "engine/exec/partition/lock_set.h"
 
@@ -13,6 +15,7 @@ namespace norn {
 namespace {
 
 constexpr Duration kDiskLinePeriod = Duration::Seconds(10);
+constexpr uint64_t kUnloggedBytesMax = uint64_t{64} * 1024 * 1024;
 constexpr Duration kDurableRequestLasts = Duration::Seconds(30);
 
 absl::Status DataDroppedError() {
@@ -54,58 +57,139 @@ absl::Status Persistence::LoadSnapshotFile(StagedDataset& dataset, bool* found) 
   return info.status();
 }
 
-absl::Status Persistence::LoadLog(StagedDataset& dataset, persist::AofLoadResult* result) {
-  return aof_.WithLock([&] { return loader_.LoadLog(dataset, result); });
+absl::Status Persistence::LoadLog(StagedDataset& dataset, bool takes_old_style,
+                                  persist::AofLoadResult* result) {
+  return aof_.WithLock([&] { return loader_.LoadLog(dataset, takes_old_style, result); });
 }
 
-// The data comes from the append-only log if there is one and it is on, else from the snapshot file.
+// `files` has the snapshot, and gets the rest.
+StartChoice Persistence::Choose(FoundFiles* files) {
+  absl::StatusOr<FoundFiles> found = FindLog(context_, files->snapshot);
+  if (!found.ok()) {
+    // The load reports the error. But a file in the place of the log's directory is no log.
+    const std::string dir = context_.LogNames().Dir();
+    const bool is_file =
+        !context_.disk().List(dir).ok() && persist::FileSize(context_.disk(), dir).ok();
+    return {.loads_log = options().appendonly && (config::IsAppendOnlySet(options()) || !is_file)};
+  }
+  *files = *std::move(found);
+  StartChoice choice = ChooseFileToLoad(*files, options());
+  // A log that another process writes is not this server's.
+  if (choice.loads_log && !options().appendonly) choice.loads_log = aof_.TryLock().ok();
+  return choice;
+}
+
+// N2 of start_choice.h
+absl::Status Persistence::SetOtherFileAside(bool has_loaded_log, const FoundFiles& files) {
+  const absl::StatusOr<std::string> path =
+      has_loaded_log ? aside_.MoveSnapshot() : aside_.MoveLog(files.manifest);
+  if (!path.ok()) {
+    return absl::UnavailableError(
+        fmt::format("The snapshot and the append-only log differ, and the {} cannot be set aside: "
+                    "{}. Move away the one that is not to be loaded.",
+                    has_loaded_log ? "snapshot" : "log", MessageOf(path.status())));
+  }
+  if (has_loaded_log) {
+    context_.logger().Warning(
+        "The append-only log is loaded, and not {}, which was not saved beside it. That snapshot "
+        "is kept as {}. To load it instead, stop the server, rename it back, and move {} away.",
+        options().dbfilename, *path, options().appenddirname);
+  } else if (files.manifest.snapshots.empty() && !files.manifest.ended) {
+    context_.logger().Warning(
+        "The append-only log is not loaded: appendonly is not set, and a log of Valkey or Redis "
+        "does not tell whether it is newer than {}. The log is kept in {}. To load it instead, "
+        "stop "
+        "the server, put it in the place of {}, and set appendonly yes.",
+        options().dbfilename, *path, options().appenddirname);
+  } else {
+    context_.logger().Warning(
+        "The append-only log is not loaded: it has ended, or {} was saved or restored later. The "
+        "log is kept in {}.",
+        options().dbfilename, *path);
+  }
+  return absl::OkStatus();
+}
+
+// `is_current`: the log's files, if there are any, hold all that was loaded.
+absl::Status Persistence::ContinueLog(const persist::AofLoadResult& loaded, bool is_current) {
+  if (is_current) {
+    const absl::Status opened = log().Open(loaded);
+    if (opened.ok()) return opened;
+    // Valkey starts with its defaults wherever it can read, and with an AOF on a full disk.
+    if (config::IsAppendOnlySet(options()) && !absl::IsResourceExhausted(opened)) return opened;
+    context_.logger().Warning("Can't open the append-only log: {}", MessageOf(opened));
+  }
+  log().TurnOn(/*was_promised=*/true);
+  return absl::OkStatus();
+}
+
 absl::Status Persistence::Load() {
   aof_.Start();
   loading_ = true;
   loader_.StartTimer();
   loading_began_unix_s_ = context_.UnixSeconds();
   hooks_.on_condition();
+  if (options().appendonly) {
+    if (absl::Status locked = aof_.WithLock(absl::OkStatus); !locked.ok()) return locked;
+  }
+  // The load reports a snapshot that cannot be read, if it needs it.
+  const absl::StatusOr<persist::SnapshotMark> snapshot = FindSnapshot(context_);
+  FoundFiles files{.snapshot = snapshot.value_or(persist::SnapshotMark())};
+  const StartChoice choice = Choose(&files);
   StagedDataset dataset(context_.states(), StagedDataset::Takes::kLog);
   persist::AofLoadResult loaded;
-  bool from_snapshot = false;
   absl::Status status;
-  if (options().appendonly) status = LoadLog(dataset, &loaded);
-  const bool no_log = loaded.manifest.empty();
-  // Valkey: with appendonly on and no log it starts empty, even beside a snapshot. Here the snapshot becomes the log's base.
-  if (status.ok() && (!options().appendonly || no_log)) {
-    status = LoadSnapshotFile(dataset, &from_snapshot);
-  }
+  // The one file of Redis 6 cannot tell whether it is older than the snapshot.
+  const bool takes_old_style = config::IsAppendOnlySet(options()) || !files.snapshot.exists();
+  if (choice.loads_log) status = LoadLog(dataset, takes_old_style, &loaded);
+  const bool from_log = !loaded.manifest.empty();
+  bool from_snapshot = false;
+  // Valkey: with appendonly on and no log it starts empty, even beside a snapshot.
+  if (status.ok() && !from_log) status = LoadSnapshotFile(dataset, &from_snapshot);
   if (status.ok()) status = dataset.CheckDatabases();
+  if (status.ok() && choice.sets_other_aside) status = SetOtherFileAside(from_log, files);
   if (!status.ok()) return status;
-  found_data_ = from_snapshot || !no_log;
+  if (choice.sets_other_aside && from_log) files.snapshot.fingerprint = 0;
+  aof_.NoteFoundSnapshot(files.snapshot, loaded.manifest.snapshots);
+  found_data_ = from_snapshot || from_log;
+  if (from_log) log().set_loaded_end(loaded.end);
   if (loaded.manifest.ended) {
     context_.logger().Warning(
         "The server has run with appendonly no since the append-only log was written: writes of "
-        "that time are missing. {} may have them.",
-        context_.InDir(options().dbfilename));
+        "that time are missing.");
+  }
+  if (!options().appendonly && !from_log && files.log_has_writes && !files.manifest.ended) {
+    context_.logger().Warning(
+        "The append-only log in {} is not loaded, because appendonly is off. It may have writes "
+        "that this server lacks.",
+        options().appenddirname);
   }
   if (!options().appendonly) aof_.MarkEnded();
+  if (!options().appendonly && from_log) saver_.Request();
   const uint64_t keys = dataset.KeyCount();
   found_keys_ = keys > 0;
   dataset.Adopt([] {});
-  const double seconds = loader_.Elapsed().seconds();
-  if (from_snapshot || !no_log) {
+  if (found_data_) {
     context_.logger().Notice("DB loaded from {}: {:.3f} seconds, {} keys",
-                             from_snapshot ? "disk" : "append only file", seconds, keys);
+                             from_snapshot ? "disk" : "append only file",
+                             loader_.Elapsed().seconds(), keys);
   }
   if (options().appendonly) {
-    if (no_log && keys > 0) {
-      log().TurnOn();
-    } else if (status = log().Open(loaded); !status.ok()) {
-      return status;
-    }
+    status = ContinueLog(loaded, /*is_current=*/choice.loads_log && !from_snapshot);
+    if (!status.ok()) return status;
     hooks_.set_journaling(true);
   }
   hooks_.before_serving();
+  hooks_.on_condition();
+  return absl::OkStatus();
+}
+
+// The base is written from memory, and is no copy of the snapshot: that may have expired keys which the load has left out.
+void Persistence::FinishLoad() {
+  if (log().LacksBase()) aof_.BeginRewrite();
+  while (aof_.rewriting()) context_.ParkBriefly();
   loading_ = false;
   hooks_.on_condition();
-  if (options().appendonly && no_log && keys > 0) aof_.BeginRewrite();
-  return absl::OkStatus();
 }
 
 absl::Status Persistence::Reload(bool save) {
@@ -144,7 +228,8 @@ absl::Status Persistence::ReloadLog() {
   StagedDataset dataset(context_.states(), StagedDataset::Takes::kLog);
   persist::AofLoadResult loaded;
   loader_.StartTimer();
-  if (absl::Status status = LoadLog(dataset, &loaded); !status.ok()) return status;
+  if (absl::Status status = LoadLog(dataset, /*takes_old_style=*/true, &loaded); !status.ok())
+    return status;
   if (loaded.manifest.empty()) return absl::NotFoundError("no append-only log to load");
   if (absl::Status status = dataset.CheckDatabases(); !status.ok()) return status;
   dataset.AdoptUnlessChanged(changes);
@@ -216,7 +301,18 @@ void Persistence::OnConfig() {
   if (!loading_ && !data_dropped_) aof_.BeginSwitch();
 }
 
+void Persistence::OnRole(bool is_replica) {
+  if (aof_.started()) log().SetReplica(is_replica);
+}
+
 // ---- data whose other durable copy is about to be given up ----
+
+absl::StatusOr<std::string> Persistence::SetAside(const std::string& tag) {
+  if (!has_files()) return "";
+  if (!data_dropped_) return aside_.SaveData(tag);
+  const persist::AofNames names = log().names();
+  return aside_.CopyFiles(uses_log() ? &names : nullptr, tag);
+}
 
 void Persistence::RequestSave() {
   saver_.Request();
@@ -229,7 +325,7 @@ void Persistence::BeginRequestedSave() {
 }
 
 bool Persistence::can_persist_now() const {
-  if (options().appendonly) return log_is_current();
+  if (uses_log()) return log_is_current();
   return !saver_.saving() && !snapshots_.progress().running && !saver_.RequestsPaused();
 }
 
@@ -300,7 +396,7 @@ void Persistence::AtSwap() {
   data_dropped_ = false;
   saver_.OnDataReplaced();
   if (!options().appendonly) return;
-  log().TurnOn();
+  log().TurnOn(/*was_promised=*/true);
   hooks_.on_condition();
 }
 
@@ -311,7 +407,7 @@ void Persistence::AfterSwap() {
 }
 
 bool Persistence::log_is_current() const {
-  return !options().appendonly || aof_.log().state() == persist::AofLog::State::kOn;
+  return !uses_log() || aof_.log().state() == persist::AofLog::State::kOn;
 }
 
 // ---- now and then ----
@@ -337,6 +433,14 @@ void Persistence::MindReplicasDisk() {
         "(replica-ignore-disk-write-errors no)");
     return context_.env().Exit(1);
   }
+  // Its primary's writes go on, and would fill its memory.
+  const uint64_t budget = config::BufferBudget(o);
+  const uint64_t held_bytes_max =
+      std::min(kUnloggedBytesMax, budget == 0 ? UINT64_MAX : budget / 8);
+  if (log_broken() && log().state() == persist::AofLog::State::kOn && !aof_.rewriting() &&
+      log().held_bytes() > held_bytes_max) {
+    log().GiveUpFile();
+  }
   const Instant now = context_.Now();
   if (now < next_disk_line_) return;
   next_disk_line_ = now + kDiskLinePeriod;
@@ -348,6 +452,8 @@ void Persistence::Tick() {
   if (loading_) return;
   TellProgress();
   MindReplicasDisk();
+  if (has_files()) aside_.Tick();
+  aof_.RepeatFailedUpdate();
   // Any change of the condition publishes log_broken(), so it is compared with what the executors have.
   const bool published_broken = context_.state().condition.log_broken;
   if (logs_writes() != told_logs_writes_ || log_broken() != published_broken) {
@@ -371,8 +477,10 @@ void Persistence::Tick() {
 absl::Status Persistence::BeforeExit(const ShutdownRequest& request) {
   if (!aof_.started() || loading_) return absl::OkStatus();  // what is on disk is what there is
   if (data_dropped_) return absl::OkStatus();
-  // The next start would read a log of other data, or none.
-  if (first_log_pending() && !request.force) {
+  // Without a snapshot, the next start would read a log of other data, or none.
+  const bool saves =
+      request.save || (!request.nosave && (!options().save.empty() || log().LacksBase()));
+  if (first_log_pending() && !saves && !request.force && !log().LacksBase()) {
     return absl::FailedPreconditionError("Writing initial AOF, can't exit.");
   }
   absl::Status status;
@@ -381,7 +489,7 @@ absl::Status Persistence::BeforeExit(const ShutdownRequest& request) {
     status = aof_.FlushBeforeExit(request);
     if (!status.ok()) context_.logger().Warning("Error syncing the log: {}", MessageOf(status));
   }
-  if (!request.save && (request.nosave || options().save.empty())) return status;
+  if (!saves) return status;
   if (saver_.saving() || aof_.rewriting()) {
     context_.logger().Warning("Cancelling the running {}: the server is shutting down.",
                               saver_.saving() ? "save" : "rewrite of the append only file");
@@ -408,6 +516,12 @@ PersistenceStats Persistence::Stats(uint64_t changes_now) const {
   stats.save_keys_processed = progress.keys_done;
   stats.save_keys_total = progress.keys_total;
   saver_.FillStats(changes_now, stats);
+  stats.aside_files = aside_.count();
+  stats.aside_files_deleted = aside_.deleted();
+  if (!options().appendonly) {
+    const std::string_view cause = config::OptionAgainstAof(options());
+    stats.aof_off_by = cause.empty() || config::IsAppendOnlySet(options()) ? "appendonly" : cause;
+  }
   if (aof_.started()) stats.aof = aof_.log().Info();  // clients may ask before Load has begun
   // The log knows of a rewrite from its cut on only; whoever asked for one and waits must see it at once.
   stats.aof.aof_rewrite_in_progress = aof_.rewriting() || aof_.switching();

@@ -15,12 +15,14 @@
 #include "engine/command/node_control.h"
 #include "engine/command/persistence_control.h"
 #include "engine/exec/partition/executor_state.h"
+#include "engine/node/storage/aside_files.h"
 #include "engine/node/storage/file_loader.h"
 #include "engine/node/storage/log_controller.h"
 #include "engine/node/storage/progress_log.h"
 #include "engine/node/storage/snapshot.h"
 #include "engine/node/storage/snapshot_saver.h"
 #include "engine/node/storage/staged_dataset.h"
+#include "engine/node/storage/start_choice.h"
 #include "engine/node/storage/storage_context.h"
 #include "engine/node/writes/journal.h"
 #include "engine/persist/aof/aof_log.h"
@@ -52,9 +54,11 @@ class Persistence {
               Hooks hooks);
   ~Persistence();
 
-  // At the start, before any write: reads the log or the snapshot, and goes on with the log. An error says why the server must
-  // not start. Parks.
+  // At the start, before any write: reads the newer of the log and the snapshot (start_choice.h), and goes on with the log. An error
+  // says why the server must not start. Parks.
   absl::Status Load();
+  // Gives a log that lacks one its base, and ends loading(). Parks.
+  void FinishLoad();
   // Load found files, be there no key in them.
   bool found_data() const { return found_data_; }
   bool found_keys() const { return found_keys_; }
@@ -67,11 +71,11 @@ class Persistence {
   absl::Status MakeLogFolder(const config::Options& after);
   // CONFIG SET changed something. Never parks.
   void OnConfig();
+  // Call it before the node takes a write in its new role. Never parks.
+  void OnRole(bool is_replica);
 
   // ---- commands; messages are replies ----
   absl::Status Save();  // parks
-  // Writes a snapshot under a new name that no start loads, and returns its path. Parks.
-  absl::StatusOr<std::string> SaveAside() { return saver_.SaveAside(); }
   absl::StatusOr<std::string> SaveInBackground(PersistenceControl::BackgroundSave how);
   absl::StatusOr<std::string> CancelSave() { return saver_.Cancel(); }
   // FLUSHALL: with save points the snapshot is written anew at once, in the background. Never parks.
@@ -82,6 +86,13 @@ class Persistence {
   int64_t last_save_unix_s() const { return saver_.last_save_unix_s(); }
 
   // ---- data whose other durable copy is about to be given up ----
+  // Keeps the data, or the files if that was dropped, as AsideFiles does. A node without files keeps nothing. Parks.
+  absl::StatusOr<std::string> SetAside(const std::string& tag);
+  int64_t aside_files() const { return aside_.count(); }
+  // The log is on, and the node does not serve without it (L8 of aof_log.h).
+  bool uses_log() const {
+    return options().appendonly && !(aof_.started() && aof_.log().IsWaived());
+  }
   // What the next start loads.
   bool keeps_files() const { return options().appendonly || !options().save.empty(); }
   // That, or it has loaded or written some all the same.
@@ -89,7 +100,7 @@ class Persistence {
     return keeps_files() || found_data_ || saver_.has_saved() || aof_.logs_writes() ||
            aof_.left_log();
   }
-  bool restarts_from_snapshot() const { return !options().appendonly && !options().save.empty(); }
+  bool restarts_from_snapshot() const { return !uses_log() && !options().save.empty(); }
   // Has a snapshot of all that has run so far saved, if restarts_from_snapshot(). A pause follows each such save, so that many
   // requests share few saves. A save that fails is retried. Never parks.
   void RequestSave();
@@ -128,7 +139,7 @@ class Persistence {
   bool log_is_current() const;
   // Whether the next start would load this data or an earlier state of it, and not what a copy replaced.
   bool data_is_kept() const {
-    return log_is_current() && (options().appendonly || !saver_.file_has_replaced_data());
+    return log_is_current() && (uses_log() || !saver_.file_has_replaced_data());
   }
   // Likewise, at any time: it will hold the data once its first rewrite is done.
   bool first_log_pending() const {
@@ -136,7 +147,10 @@ class Persistence {
   }
 
   bool loading() const { return loading_; }
-  uint64_t loaded_bytes() const { return loader_.loaded_bytes(); }
+  // Grows while the start makes progress.
+  uint64_t load_progress() const {
+    return loader_.loaded_bytes() + snapshots_.progress().keys_done;
+  }
   bool disk_broken() const { return saver_.broken(); }
   bool log_broken() const { return aof_.broken(); }
   // `changes_now`: summed over the shards.
@@ -156,7 +170,11 @@ class Persistence {
   }
 
   absl::Status LoadSnapshotFile(StagedDataset& dataset, bool* found);
-  absl::Status LoadLog(StagedDataset& dataset, persist::AofLoadResult* result);
+  absl::Status LoadLog(StagedDataset& dataset, bool takes_old_style,
+                       persist::AofLoadResult* result);
+  StartChoice Choose(FoundFiles* files);
+  absl::Status SetOtherFileAside(bool has_loaded_log, const FoundFiles& files);
+  absl::Status ContinueLog(const persist::AofLoadResult& loaded, bool is_current);
   void BeginRequestedSave();
   absl::StatusOr<bool> IsDurable(const DurableRequest& request);
   void CancelWriting();
@@ -171,6 +189,7 @@ class Persistence {
   LogController aof_;
   SnapshotSaver saver_;
   FileLoader loader_;
+  AsideFiles aside_{context_, saver_};
 
   bool loading_ = false;  // at the start
   int64_t loading_began_unix_s_ = 0;

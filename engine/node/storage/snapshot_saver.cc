@@ -11,7 +11,8 @@
 #include "engine/fiber/spawn.h"
 #include "engine/node/storage/progress_log.h"
 #include "engine/node/storage/staged_dataset.h"
-#include "engine/persist/atomic_file.h"
+#include "engine/node/storage/start_choice.h"
+#include "engine/persist/aof/base_fingerprint.h"
 #include "engine/persist/file_copy.h"
 
 namespace norn {
@@ -36,6 +37,7 @@ class FileAfterCut final : public persist::ByteSink {
   bool exists() const { return file_.ok() && *file_ != nullptr; }
   // Requires exists().
   persist::AtomicFile* operator->() { return file_->get(); }
+  persist::AtomicFile& operator*() { return **file_; }
 
  private:
   env::Disk& disk_;
@@ -66,9 +68,10 @@ void SnapshotSaver::NoteSaveCut() {
 
 absl::Status SnapshotSaver::WriteSnapshotFile() {
   const config::Options& o = options();
+  const std::string path = context_.InDir(o.dbfilename);
   FileAfterCut file(
       context_.disk(),
-      {.path = context_.InDir(o.dbfilename),
+      {.path = path,
        .temporary_name = fmt::format("temp-{}.rdb", context_.env().Stats().pid),
        .sync_every_bytes =
            o.rdb_save_incremental_fsync ? persist::AtomicFileOptions::kSyncEveryBytes : 0});
@@ -98,6 +101,8 @@ absl::Status SnapshotSaver::WriteSnapshotFile() {
   }
   const uint64_t bytes = file->bytes_written();
   if (status.ok()) status = GuardSnapshotFile();
+  const absl::StatusOr<persist::SnapshotMark> mark = status.ok() ? TellLog(*file, path) : status;
+  status = mark.status();
   if (status.ok() && cancel_save_) status = absl::CancelledError("cancelled");
   if (status.ok()) {
     const Instant commit_began = context_.Now();
@@ -107,6 +112,7 @@ absl::Status SnapshotSaver::WriteSnapshotFile() {
   } else {
     file->Abandon();
   }
+  if (status.ok()) aof_.AfterSnapshot(*mark);
   NoteSaveEnded(status, began);
   if (!status.ok()) return status;
   saved_changes_ = changes_at_cut;
@@ -116,6 +122,17 @@ absl::Status SnapshotSaver::WriteSnapshotFile() {
   context_.logger().Notice("DB saved on disk: {:.1f} MB in {:.2f} s ({:.1f} MB/s)",
                            Megabytes(bytes), seconds, Megabytes(bytes) / std::max(seconds, 1e-6));
   return absl::OkStatus();
+}
+
+absl::StatusOr<persist::SnapshotMark> SnapshotSaver::TellLog(persist::AtomicFile& file,
+                                                             const std::string& path) {
+  const absl::StatusOr<env::File*> written = file.Flush();
+  if (!written.ok()) return written.status();
+  const absl::StatusOr<uint64_t> fingerprint = persist::FingerprintOfBase(**written);
+  if (!fingerprint.ok()) return fingerprint.status();
+  const persist::SnapshotMark mark = MarkOfSnapshot(path, *fingerprint);
+  if (absl::Status told = aof_.BeforeSnapshot(mark); !told.ok()) return told;
+  return mark;
 }
 
 void SnapshotSaver::NoteSaveEnded(const absl::Status& status, Instant began) {

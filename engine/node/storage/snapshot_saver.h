@@ -22,6 +22,7 @@
 #include "engine/node/storage/snapshot.h"
 #include "engine/node/storage/storage_context.h"
 #include "engine/node/writes/journal.h"
+#include "engine/persist/atomic_file.h"
 
 namespace norn {
 
@@ -105,6 +106,7 @@ class SnapshotSaver {
   void NoteSaveCut();
   std::string AsidePath() const;
   absl::Status GuardSnapshotFile();
+  absl::StatusOr<persist::SnapshotMark> TellLog(persist::AtomicFile& file, const std::string& path);
   absl::Status CopySnapshotAside();
   void NoteSaveEnded(const absl::Status& status, Instant began);
   bool SavePointReached() const;

@@ -27,6 +27,15 @@ absl::StatusOr<bool> WantsUpgrade(env::Disk& disk, const AofNames& names,
   return FileExists(disk, names.OldStylePath());
 }
 
+// A missing file has been moved already. The log's directory may be a mount point, from which nothing can be renamed.
+absl::Status MoveFile(env::Disk& disk, const std::string& from, const std::string& to) {
+  const absl::Status renamed = disk.Rename(from, to);
+  if (renamed.ok() || absl::IsNotFound(renamed)) return absl::OkStatus();
+  const absl::Status copied =
+      CopyFile(disk, from, {.path = to, .temporary_name = "temp-copy"}).status();
+  return copied.ok() ? disk.Remove(from) : copied;
+}
+
 }  // namespace
 
 absl::StatusOr<bool> FileExists(env::Disk& disk, std::string_view path) {
@@ -142,6 +151,25 @@ absl::StatusOr<bool> CopyLog(env::Disk& disk, const AofNames& from, const AofNam
   }
   if (absl::Status stored = StoreManifest(disk, to, *manifest); !stored.ok()) return stored;
   return true;
+}
+
+absl::Status MoveLog(env::Disk& disk, const AofManifest& manifest, const AofNames& from,
+                     const AofNames& to) {
+  absl::Status status = MakeAofDir(disk, to);
+  const auto sync_both = [&] {
+    if (status.ok()) status = disk.SyncDir(to.Dir());
+    if (status.ok()) status = disk.SyncDir(from.Dir());
+  };
+  std::vector<AofManifest::FileEntry> files = manifest.incrs;
+  if (manifest.base) files.push_back(*manifest.base);
+  files.insert(files.end(), manifest.history.begin(), manifest.history.end());
+  for (const AofManifest::FileEntry& file : files) {
+    if (status.ok()) status = MoveFile(disk, from.Path(file.name), to.Path(file.name));
+  }
+  sync_both();
+  if (status.ok()) status = MoveFile(disk, from.ManifestPath(), to.ManifestPath());
+  sync_both();
+  return status;
 }
 
 }  // namespace norn::persist

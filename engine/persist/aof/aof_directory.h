@@ -69,5 +69,8 @@ absl::Status RemoveHistory(env::Disk& disk, const AofNames& names, AofManifest* 
 
 // Copies a log that nothing writes. The manifest comes last, so a directory that has one is complete. False: there is no log.
 absl::StatusOr<bool> CopyLog(env::Disk& disk, const AofNames& from, const AofNames& to);
+// Moves such a log, by renaming its files where that is possible. The manifest goes last, so a start after a crash moves the rest.
+absl::Status MoveLog(env::Disk& disk, const AofManifest& manifest, const AofNames& from,
+                     const AofNames& to);
 
 }  // namespace norn::persist

@@ -2,6 +2,7 @@
 // The append-only log as INFO persistence shows it.
 
 #include <cstdint>
+#include <string_view>
 
 namespace norn::persist {
 
@@ -23,6 +24,7 @@ struct AofInfo {
   uint64_t aof_buffer_length = 0;
   uint64_t aof_pending_bio_fsync = 0;
   uint64_t aof_delayed_fsync = 0;
+  std::string_view aof_first_rewrite = "done";  // or "pending", "failed"
 };
 
 }  // namespace norn::persist

@@ -183,8 +183,10 @@ absl::Status Loader::RefuseOrphans() {
   if (absl::IsNotFound(found.status())) return absl::OkStatus();
   if (!found.ok()) return found.status();
   for (const std::string& name : *found) {
-    if (!name.starts_with(names_.prefix + ".") || !name.ends_with(".incr.aof")) continue;
-    const absl::StatusOr<bool> holds = HoldsCommands(disk_, names_.Path(name));
+    const bool is_base = name.ends_with(".base.rdb") || name.ends_with(".base.aof");
+    if (!name.starts_with(names_.prefix + ".") || !(is_base || name.ends_with(".incr.aof")))
+      continue;
+    const absl::StatusOr<bool> holds = is_base ? true : HoldsCommands(disk_, names_.Path(name));
     if (!holds.ok()) return holds.status();
     // Valkey: starts empty and writes over them.
     if (*holds) {
@@ -462,11 +464,11 @@ absl::Status Loader::Cut(const LogFile& log_file, const AofCut& cut) {
   const uint64_t size = SizeAfterCut(cut);
   absl::StatusOr<std::string> kept =
       KeepTail(disk_, names_.Dir(), log_file.path, **file, size);  // T4
-  if (!kept.ok()) return kept.status();
+  if (!kept.ok() && !absl::IsResourceExhausted(kept.status())) return kept.status();
   const absl::Status status = CutLogFile(**file, cut);  // T3
   if (!status.ok()) return status;
   NORN_COVER("aof_cut_torn");
-  result_.kept_path = *std::move(kept);
+  result_.kept_path = kept.value_or("");
   result_.cut_path = log_file.path;
   result_.cut_offset = size;
   result_.cut_bytes = log_file.size - size;
@@ -497,7 +499,7 @@ absl::StatusOr<AofLoadResult> Loader::Run() {
                                              ? absl::StatusOr<AofManifest>(*options_.manifest)
                                              : LoadManifest(disk_, names_);
   if (!manifest.ok()) return manifest.status();
-  if (!surveys()) {
+  if (!surveys() && (options_.takes_old_style || !manifest->empty())) {
     const absl::StatusOr<bool> upgraded = UpgradeOldStyleLog(disk_, names_, &*manifest);
     if (!upgraded.ok()) return upgraded.status();
     result_.upgraded = *upgraded;
@@ -507,6 +509,8 @@ absl::StatusOr<AofLoadResult> Loader::Run() {
     const absl::Status status = RefuseOrphans();
     if (!status.ok()) return status;
   } else if (options_.manifest == nullptr) {
+    if (absl::Status base = CheckUnlistedBase(disk_, names_, result_.manifest); !base.ok())
+      return base;
     const auto unlisted = FindUnlistedIncrs(disk_, names_, result_.manifest);
     if (!unlisted.ok()) return unlisted.status();
     // Valkey: starts without their writes, and overwrites them.
@@ -549,6 +553,20 @@ absl::StatusOr<std::vector<AofManifest::FileEntry>> FindUnlistedIncrs(env::Disk&
     if (*holds) unlisted.push_back(file);
   }
   return unlisted;
+}
+
+absl::Status CheckUnlistedBase(env::Disk& disk, const AofNames& names,
+                               const AofManifest& manifest) {
+  // A rewrite adds an incremental file or ends the log before it renames its base.
+  if (manifest.base || manifest.incrs.size() != 1 || manifest.ended) return absl::OkStatus();
+  const absl::StatusOr<AofFiles> files = ListAofFiles(disk, names);
+  if (!files.ok()) return files.status();
+  for (const AofManifest::FileEntry& base : files->bases) {
+    if (std::ranges::count(manifest.history, base) > 0) continue;
+    return absl::InvalidArgumentError(
+        fmt::format("{}: {} holds data, and is not listed", names.ManifestPath(), base.name));
+  }
+  return absl::OkStatus();
 }
 
 absl::Status CutManifestError(const AofNames& names, const AofManifest::FileEntry& unlisted) {

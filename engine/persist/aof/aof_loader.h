@@ -10,7 +10,7 @@
 //       dropped by the load after that.
 //   T3  The cut is durable before the load returns: what is appended next lies behind whole commands. No line of a block
 //       stays that speaks of bytes behind it (aof_cut.h), or the next load would take what is appended for damage.
-//   T4  What is cut off is kept in a file beside the log. A line without a command that is torn goes even where cuts are refused:
+//   T4  What is cut off is kept in a file beside the log, if there is room. A line without a command that is torn goes even where cuts are refused:
 //       redis-check-aof calls such a file valid.
 //   T5  Other servers and tools may have cut the log behind any command and continued it (R1 to R4 of command_reader.h). Lines of
 //       blocks that speak of bytes that are gone become comments, durably, before the load returns.
@@ -84,6 +84,7 @@ struct AofLoadOptions {
   uint64_t word_bytes_max = 512ull * 1024 * 1024;  // proto-max-bulk-len
   std::vector<AofFault>* faults = nullptr;         // makes it a survey
   const AofManifest* manifest = nullptr;           // in place of the one on disk
+  bool takes_old_style = true;                     // UpgradeOldStyleLog
 };
 
 struct AofLoadResult {
@@ -100,7 +101,7 @@ struct AofLoadResult {
   uint64_t cut_bytes = 0;
   uint64_t cut_offset = 0;
   std::string cut_path;
-  std::string kept_path;  // where it is now
+  std::string kept_path;  // where it is now; empty: the disk was full
 };
 
 // Returns the incremental files that continue the log, hold commands and are not in the manifest, which has then lost its last lines
@@ -109,7 +110,11 @@ absl::StatusOr<std::vector<AofManifest::FileEntry>> FindUnlistedIncrs(env::Disk&
                                                                       const AofNames& names,
                                                                       const AofManifest& manifest);
 
-// The InvalidArgument for the first of them.
+// InvalidArgument if a base lies beside a manifest that has none and has seen no rewrite: somebody has put it there, and the first
+// rewrite would overwrite it.
+absl::Status CheckUnlistedBase(env::Disk& disk, const AofNames& names, const AofManifest& manifest);
+
+// The InvalidArgument for the first of FindUnlistedIncrs.
 absl::Status CutManifestError(const AofNames& names, const AofManifest::FileEntry& unlisted);
 
 // InvalidArgument: the manifest is damaged. DataLoss: a file of the log is, or is missing. FailedPrecondition: the load must not

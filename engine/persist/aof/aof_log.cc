@@ -53,6 +53,10 @@ void AofLog::SetOptions(const AofOptions& options) {
   WakeAll();
 }
 
+void AofLog::SetReplica(bool is_replica) {
+  if (std::exchange(is_replica_, is_replica) != is_replica) progress_.WakeAll();
+}
+
 void AofLog::SetDiskBusy(bool busy) {
   disk_users_ += busy ? 1 : -1;
   CHECK(disk_users_ >= 0);
@@ -79,7 +83,6 @@ absl::Status AofLog::Open(const AofLoadResult& loaded) {
   AofContent content = loaded.content;
   if (loaded.manifest.incrs.empty()) content.inherited = 0;
   encoder_.Continue(content);
-  if (!loaded.manifest.empty()) loaded_end_ = loaded.end;
   state_ = State::kOn;
   store_.RemoveTempIncr();
   CollectHistory();
@@ -93,6 +96,7 @@ void AofLog::UseFile(AofIncrFile file, uint64_t position) {
   sync_file_ = std::move(file.sync);
   file_begin_ = position;
   file_base_offset_ = file.old_bytes + AofBlockLine::kBytes;
+  has_first_line_ = file.has_line;
 }
 
 void AofLog::MoveTo(AofNames names) {
@@ -102,17 +106,56 @@ void AofLog::MoveTo(AofNames names) {
 
 absl::Status AofLog::MarkEnded() {
   const AofStore::Lock lock(store_);
-  return store_.MarkEnded();
+  return store_.MarkEnded(/*is_superseded=*/false);
+}
+
+absl::Status AofLog::SetSnapshots(std::vector<SnapshotMark> snapshots, Ending otherwise) {
+  const AofStore::Lock lock(store_);
+  store_.SetSnapshots(std::move(snapshots));
+  if (state_ == State::kOn) return store_.Update();
+  if (otherwise == Ending::kNone) return absl::OkStatus();
+  return store_.MarkEnded(otherwise == Ending::kSuperseded);
+}
+
+absl::Status AofLog::UpdateManifest() {
+  const AofStore::Lock lock(store_);
+  return state_ == State::kOn ? store_.Update() : absl::OkStatus();
 }
 
 void AofLog::AwaitManifestIdle() { const AofStore::Lock lock(store_); }
 
-void AofLog::TurnOn() {
+void AofLog::TurnOn(bool was_promised) {
   if (state_ != State::kOff) return;
   state_ = State::kWaitRewrite;
+  was_promised_ = was_promised;
+  has_base_failed_ = false;
   write_ok_ = true;
   sync_ok_ = true;
   WakeAll();
+}
+
+// L9
+void AofLog::AwaitNewBase() {
+  CHECK(state_ == State::kOn);
+  NORN_COVER("aof_file_given_up");
+  synced_when_off_ = synced_;
+  state_ = State::kWaitRewrite;
+  was_promised_ = true;
+  has_base_failed_ = false;
+  WakeAll();
+}
+
+void AofLog::GiveUpFile() {
+  CHECK(!rewriting());
+  AwaitNewBase();
+  has_base_failed_ = true;
+  RequestClose();
+}
+
+bool AofLog::RefusesWrites() const {
+  if (state_ == State::kOff) return false;
+  if (!LacksBase()) return !ok();
+  return dead_ || (!options_.is_default && (has_base_failed_ || !ok()));
 }
 
 void AofLog::TurnOff() {
@@ -159,8 +202,10 @@ void AofLog::ForgetUpTo(uint64_t position) {
   written_max_ = std::max(written_max_, written_);
   synced_ = written_;
   // No retry will clear a failure of those bytes, and no other bytes come while writes are refused.
-  if (!ok() && !dead_)
-    logger_.Notice("The AOF file that failed is given up. The server can write again.");
+  if (!ok() && !dead_) {
+    logger_.Notice("The AOF file that failed is given up.{}",
+                   LacksBase() ? "" : " The server can write again.");
+  }
   write_ok_ = sync_ok_ = true;
   unsynced_age_.DropBefore(position);
   progress_.WakeAll();
@@ -236,7 +281,12 @@ absl::Status AofLog::AwaitSynced(uint64_t position, Instant deadline) {
 
 bool AofLog::Answerable(uint64_t position) const {
   if (dead_) return false;
+  if (LacksBase() && !is_replica_ && !IsWaived()) return false;  // L8
   if (state_ != State::kOn && !turning_on_) return true;
+  return IsAsSafeAsPromised(position);
+}
+
+bool AofLog::IsAsSafeAsPromised(uint64_t position) const {
   if (synced_ >= position) return true;
   switch (options_.sync) {
     case config::AppendSync::kAlways:
@@ -337,6 +387,8 @@ void AofLog::WriteRound(uint64_t target) {
   const uint64_t rewinds = rewinds_;
   round_running_ = true;
   absl::Status status;
+  if (!has_first_line_) status = WriteFirstLine(*file_, file_base_offset_ - AofBlockLine::kBytes);
+  has_first_line_ |= status.ok();
   while (written_ < target && status.ok()) {
     const uint64_t offset = FileOffset(written_);
     const std::string_view chunk = buffer_.ChunkAt(written_, offset, FileOffset(synced_));
@@ -376,10 +428,10 @@ void AofLog::WriteFailed(const absl::Status& status) {
   write_ok_ = false;
   last_error_ = status;
   retry_at_ = Now() + kRetryWriteAfter;
-  FailSwitch(status);
   // L3. Not needed by this server: the bytes will be written over, and a tail that is torn is cut by the next start.
   // What was written once stays there, though a failed sync has it written again: replies may have left for it.
-  const absl::Status cut = file_->Truncate(FileOffset(written_max_));
+  const absl::Status cut =
+      file_->Truncate(FileOffset(written_max_) - (has_first_line_ ? 0 : AofBlockLine::kBytes));
   if (!cut.ok()) {
     logger_.Warning("Could not truncate an incomplete write in the AOF file: {}", MessageOf(cut));
   }
@@ -402,6 +454,7 @@ void AofLog::RunSyncer() {
 
 Instant AofLog::SyncDueAt() const {
   if (sync_file_ == nullptr || close_wanted_ || synced_ >= written_) return Instant::Never();
+  if (switch_wanted_ && state_ != State::kOn) return Instant::Never();  // the file is given up
   // Whatever the options are by now: writes wait for it.
   if (!sync_ok_) return last_sync_began_ + kRetrySyncAfter;
   if (force_sync_to_ > synced_ && written_ >= std::min(force_sync_to_, appended())) {
@@ -468,7 +521,6 @@ void AofLog::SyncFailed(const absl::Status& status) {
   last_error_ = status;
   written_ = synced_;  // L2
   ++rewinds_;
-  FailSwitch(status);
 }
 
 // Forgets the bytes that need not be written again.
@@ -495,9 +547,16 @@ void AofLog::Latency(std::string_view event, Instant began) const {
 
 // ---- rewrites ----
 
+// A full disk has no room for a base either, and its file works again once there is some.
+bool AofLog::NeedsRewrite() const {
+  if (state_ != State::kOn) return LacksBase();
+  return !ok() && !absl::IsResourceExhausted(last_error_) && unsynced_age_.Oldest() >= kUnsyncedMax;
+}
+
 bool AofLog::RewriteDue() const {
   if (rewriting() || dead_) return false;
   if (rewrite_scheduled_) return true;
+  if (NeedsRewrite()) return Now() >= urgent_rewrite_at_;
   if (!backoff_.Allows(Now())) return false;
   if (state_ == State::kWaitRewrite) return true;
   return state_ == State::kOn &&
@@ -516,6 +575,7 @@ absl::Status AofLog::CutForRewrite() {
   rewrite_began_ = Now();
   ++rewrites_;
   encoder_.NoteCut();
+  store_.NoteCut();
   if (state_ == State::kOff) {
     rewrite_ = Rewrite::kRunning;
     return absl::OkStatus();
@@ -535,8 +595,15 @@ absl::Status AofLog::CutForRewrite() {
   return absl::OkStatus();
 }
 
-absl::Status AofLog::AwaitRewriteBegun() {
+absl::Status AofLog::AwaitRewriteBegun(bool has_base) {
   if (rewrite_ == Rewrite::kRunning) return absl::OkStatus();  // the log was off
+  while (switch_wanted_ && (ok() || state_ != State::kOn)) progress_.Wait(Instant::Never());
+  if (switch_wanted_) {
+    const AofStore::Lock lock(store_);  // the writer may be switching already
+    const bool fails = switch_wanted_ && state_ == State::kOn;
+    if (fails && has_base) AwaitNewBase();
+    if (fails && !has_base) FailSwitch(last_error_);
+  }
   while (switch_wanted_) progress_.Wait(Instant::Never());
   const absl::Status status = switch_status_;
   if (rewrite_ != Rewrite::kSwitching) {
@@ -601,7 +668,7 @@ absl::Status AofLog::FinishRewrite(std::string_view temp_path, AofBaseKind kind)
 absl::Status AofLog::AwaitTurnedOn() {
   turning_on_ = true;
   const uint64_t position = appended();
-  while (state_ == State::kWaitRewrite && ok() && !Answerable(position)) {
+  while (state_ == State::kWaitRewrite && ok() && !IsAsSafeAsPromised(position)) {
     progress_.Wait(Instant::Never());
   }
   return ok() ? absl::OkStatus() : last_error_;
@@ -623,6 +690,8 @@ absl::Status AofLog::InstallBase(const std::string& temp_path, AofBaseKind kind)
   settled_bytes_ = base->bytes;
   if (state_ == State::kWaitRewrite) {
     state_ = State::kOn;  // L7
+    if (was_promised_ && has_base_failed_)
+      logger_.Notice("The append-only log is complete again: a crash loses no acknowledged write.");
     // The base has made the earlier writes durable, and no sync of the file need follow.
     if (hooks_.on_synced) hooks_.on_synced();
   }
@@ -641,7 +710,7 @@ void AofLog::AbortRewrite(bool failed) {
 void AofLog::FailRewriteBeforeCut() {
   CHECK(!rewriting());
   rewrite_scheduled_ = false;  // a scheduled rewrite ignores the backoff
-  CountFailedRewrite();
+  CountFailedRewrite(Duration());
 }
 
 void AofLog::RewriteEnded(bool ok, bool counts) {
@@ -652,14 +721,25 @@ void AofLog::RewriteEnded(bool ok, bool counts) {
     backoff_.Succeeded();
     return;
   }
-  if (counts) CountFailedRewrite();
+  if (counts) CountFailedRewrite(Now() - rewrite_began_);
   if (state_ == State::kWaitRewrite) RequestClose();
 }
 
-void AofLog::CountFailedRewrite() {
+void AofLog::CountFailedRewrite(Duration took) {
   last_rewrite_ok_ = false;
   backoff_.Failed(Now());
-  if (backoff_.delay_s() > 0) {
+  const bool is_first = state_ == State::kWaitRewrite && !std::exchange(has_base_failed_, true);
+  if (is_first && LacksBase()) {
+    logger_.Warning("The append-only log cannot be created. {} until a later try succeeds.",
+                    IsWaived() ? "The server goes on without it, so a crash loses the writes since "
+                                 "the last snapshot,"
+                               : "Writes are refused");
+    progress_.WakeAll();
+  }
+  if (NeedsRewrite()) {
+    const Duration pause_max = Duration::Seconds(IsWaived() ? 60 : 5);
+    urgent_rewrite_at_ = Now() + UrgentRewritePause(backoff_.failures(), took, pause_max);
+  } else if (backoff_.delay_s() > 0) {
     logger_.Warning("Background AOF rewrite has failed {} times; retrying in {} minutes",
                     backoff_.failures(), backoff_.delay_s() / 60);
   }
@@ -690,7 +770,9 @@ AofInfo AofLog::Info() const {
   info.aof_last_bgrewrite_status = last_rewrite_ok_;
   info.aof_rewrites = rewrites_;
   info.aof_rewrites_consecutive_failures = backoff_.failures();
-  info.aof_last_write_status = ok();
+  info.aof_last_write_status = state_ == State::kOff ? ok() : !RefusesWrites();
+  if (state_ == State::kWaitRewrite)
+    info.aof_first_rewrite = has_base_failed_ ? "failed" : "pending";
   info.aof_current_size = settled_bytes_ + (file_ == nullptr ? 0 : FileOffset(written_));
   info.aof_base_size = size_after_rewrite_;
   info.aof_pending_rewrite = info.aof_rewrite_scheduled;

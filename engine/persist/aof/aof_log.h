@@ -30,6 +30,10 @@
 //       use are never used again.
 //   L7  While the log is being switched on nothing of it counts as safe before the first rewrite's manifest is durable. Replies wait
 //       for it from the moment in which that manifest may come into force, and it waits for what was answered before.
+//   L8  Where the log was promised before it had a base, a primary's replies wait for all of that rewrite. If it fails, writes are
+//       refused; only a log that is on by default lets the node serve without it until a later try succeeds.
+//   L9  A file that fails is given up for a base that is written in full, or by GiveUpFile. The log is then as one that is being
+//       switched on, and the old manifest stays in force.
 //
 // When the disk fails. Under `always` a failed write or sync is fatal (on_fatal): replies that others have seen cannot be taken
 // back. Otherwise ok() is false and the caller refuses writes; the log tries again until it succeeds (L2, L3).
@@ -46,6 +50,8 @@
 #include <optional>
 #include <string>
 #include <string_view>
+#include <utility>
+#include <vector>
 
 #include "engine/base/ids.h"
 #include "engine/base/time.h"
@@ -72,6 +78,7 @@ struct AofOptions {
   bool keep_history = false;                                   // aof-disable-auto-gc
   AofGrowthLimits growth = {};
   uint64_t unsynced_bytes_max = UINT64_MAX;  // under everysec, so many begin a sync early
+  bool is_default = false;                   // the operator has not asked for the log (L8)
 };
 
 struct AofHooks {
@@ -102,17 +109,29 @@ class AofLog : public std::enable_shared_from_this<AofLog> {
 
   // Where the log begins when it is switched on next; its manifest is read again. Requires: kOff, and no rewrite runs.
   void MoveTo(AofNames names);
-  // appendonly yes at run time: kOff -> kWaitRewrite. Now the caller rewrites; the log is on once that succeeds.
-  void TurnOn();
+  // kOff -> kWaitRewrite. Now the caller rewrites; the log is on once that succeeds. `was_promised`: L8; false for CONFIG SET.
+  void TurnOn(bool was_promised = false);
+  // L9: frees the bytes that wait for a failing file. Requires: kOn, and no rewrite runs.
+  void GiveUpFile();
   // appendonly no: what was appended is written and synced if the disk can, then the log is off. A rewrite that runs is
   // aborted. Parks.
   void TurnOff();
   // Notes in the manifest, if there is one, that writes from now on are not in this log (AofManifest::ended). Parks.
   absl::Status MarkEnded();
+  // Names the snapshots that have nothing which the data lacks (AofStore::SetSnapshots). A log that is on stores them. Otherwise
+  // `otherwise` is noted in the manifest, if there is one. Parks.
+  enum class Ending : uint8_t { kNone, kEnded, kSuperseded };
+  absl::Status SetSnapshots(std::vector<SnapshotMark> snapshots, Ending otherwise);
+  // Repeats that for a log that is on. Parks.
+  absl::Status UpdateManifest();
+  // False: the log is on, and storing them has failed.
+  bool has_stored_snapshots() const { return state_ != State::kOn || store_.IsUpToDate(); }
   // Parks until the changes of the manifest that have begun, such as the removal of history, are over.
   void AwaitManifestIdle();
 
   void SetOptions(const AofOptions& options);
+  // L8. A replica's data is safe at its primary.
+  void SetReplica(bool is_replica);
   // A snapshot or rewrite begins or ends to be written: for no-appendfsync-on-rewrite. Calls come in pairs (DiskInUse).
   void SetDiskBusy(bool busy);
 
@@ -137,7 +156,8 @@ class AofLog : public std::enable_shared_from_this<AofLog> {
   // `source` is called before a write round and at the cut of a rewrite while needs_position(), and may call NotePosition. It
   // returns true if a position is about to follow. The round then waits briefly, so that a killed process leaves an exact one.
   void SetPositionSource(std::function<bool()> source) { position_source_ = std::move(source); }
-  // Of the log that Open went on with. nullopt: there was none.
+  // Of the log that the start has loaded. nullopt: there was none.
+  void set_loaded_end(AofEnd end) { loaded_end_ = std::move(end); }
   const std::optional<AofEnd>& loaded_end() const { return loaded_end_; }
 
   // ---- progress ----
@@ -163,8 +183,13 @@ class AofLog : public std::enable_shared_from_this<AofLog> {
   // Writes and syncs all that is appended now, whatever the options. Parks. Ok when the log is not on.
   absl::Status Flush(Instant deadline);
 
-  // False: the disk fails, and writes should be refused.
+  // False: the disk fails.
   bool ok() const { return write_ok_ && sync_ok_ && !dead_; }
+  bool RefusesWrites() const;
+  // L8: the node serves without this log for now.
+  bool IsWaived() const { return LacksBase() && options_.is_default && has_base_failed_; }
+  // L8: the log was promised, and waits for its first rewrite.
+  bool LacksBase() const { return state_ == State::kWaitRewrite && was_promised_; }
   const absl::Status& last_error() const { return last_error_; }
   State state() const { return state_; }
 
@@ -173,8 +198,9 @@ class AofLog : public std::enable_shared_from_this<AofLog> {
   // From this instant on appends go to a new file; the caller takes the data's state at this same instant and writes it as a base.
   // When off: does nothing but mark the rewrite. FailedPrecondition: a rewrite runs. After Ok, AwaitRewriteBegun is due.
   absl::Status CutForRewrite();
-  // Parks until the new file is in force. An error, from the disk: nothing changed, and the failure is counted.
-  absl::Status AwaitRewriteBegun();
+  // Parks until the new file is in force. An error, from the disk: nothing changed, and the failure is counted. `has_base`: the base is
+  // written in full, so a failing file is given up (L9).
+  absl::Status AwaitRewriteBegun(bool has_base = false);
   // Both.
   absl::Status BeginRewrite();
   // `temp_path`, in the log's directory, holds the whole base. After an error the rewrite has failed, and that is counted; the caller
@@ -210,6 +236,7 @@ class AofLog : public std::enable_shared_from_this<AofLog> {
   // ---- appending and waiting ----
   bool TakesAppends() const;
   bool SyncsSuspended() const { return options_.no_sync_on_rewrite && disk_users_ > 0; }
+  bool IsAsSafeAsPromised(uint64_t position) const;
   void NoteAppended();
   // Returns true if none is known, and one is about to follow.
   bool AppendCurrentPosition();
@@ -239,6 +266,8 @@ class AofLog : public std::enable_shared_from_this<AofLog> {
   void UseFile(AofIncrFile file, uint64_t position);
   void RequestClose();
   void CloseFile();
+  void AwaitNewBase();
+  bool NeedsRewrite() const;
   void ForgetUpTo(uint64_t position);
   bool ReadyToSwitch() const;
   void FailSwitch(const absl::Status& status);
@@ -246,7 +275,7 @@ class AofLog : public std::enable_shared_from_this<AofLog> {
   absl::Status AwaitTurnedOn();
   absl::Status InstallBase(const std::string& temp_path, AofBaseKind kind);
   void RewriteEnded(bool ok, bool counts);
-  void CountFailedRewrite();
+  void CountFailedRewrite(Duration took);
   void CollectHistory();
 
   env::Env& env_;
@@ -256,7 +285,10 @@ class AofLog : public std::enable_shared_from_this<AofLog> {
   AofStore store_;
 
   State state_ = State::kOff;
-  bool turning_on_ = false;  // L7
+  bool turning_on_ = false;       // L7
+  bool was_promised_ = false;     // L8
+  bool has_base_failed_ = false;  // since the log was last on or off
+  bool is_replica_ = false;
   bool dead_ = false;
   absl::Status last_error_;
   bool write_ok_ = true;
@@ -285,6 +317,7 @@ class AofLog : public std::enable_shared_from_this<AofLog> {
   std::shared_ptr<env::File> sync_file_;  // the syncer's
   uint64_t file_begin_ = 0;               // the position that lies at
   uint64_t file_base_offset_ = 0;         // this offset
+  bool has_first_line_ = true;            // AofIncrFile::has_line
   bool close_wanted_ = false;
   uint64_t close_at_ = 0;
 
@@ -314,7 +347,8 @@ class AofLog : public std::enable_shared_from_this<AofLog> {
   int64_t last_rewrite_s_ = -1;
   uint64_t rewrites_ = 0;
   AofRewriteBackoff backoff_;
-  uint64_t settled_bytes_ = 0;  // in base and files before the current one
+  Instant urgent_rewrite_at_ = Instant::Past();  // while NeedsRewrite
+  uint64_t settled_bytes_ = 0;                   // in base and files before the current one
   uint64_t size_after_rewrite_ = 0;
 };
 

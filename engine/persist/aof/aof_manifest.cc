@@ -1,6 +1,7 @@
 #include "engine/persist/aof/aof_manifest.h"
 
 #include <absl/status/status.h>
+#include <absl/strings/numbers.h>
 #include <fmt/format.h>
 
 #include <algorithm>
@@ -23,6 +24,20 @@ bool NeedsQuotes(std::string_view name) {
 }
 
 constexpr std::string_view kEndedLine = "# ended: the server went on without this log";
+constexpr std::string_view kSupersededLine = "# superseded: a later snapshot was saved";
+
+// Other comments are skipped.
+void ReadComment(std::string_view line, AofManifest* manifest) {
+  manifest->ended |= line.starts_with(kEndedLine);
+  manifest->is_superseded |= line.starts_with(kSupersededLine);
+  std::vector<std::string> words;
+  SnapshotMark mark;
+  if (SplitWords(line, &words) && words.size() == 4 && words[1] == "snapshot" &&
+      absl::SimpleHexAtoi(words[2], &mark.path_hash) &&
+      absl::SimpleHexAtoi(words[3], &mark.fingerprint)) {
+    manifest->snapshots.push_back(mark);
+  }
+}
 
 struct Line {
   AofManifest::FileEntry file;
@@ -109,8 +124,10 @@ absl::StatusOr<AofManifest> AofManifest::Parse(std::string_view text, std::strin
     if (end >= kLineBytesMax) return error("the line is too long");
     const std::string_view line_text = text.substr(0, end);
     text.remove_prefix(end + 1);
-    manifest.ended |= line_text.starts_with(kEndedLine);
-    if (line_text.starts_with('#')) continue;
+    if (line_text.starts_with('#')) {
+      ReadComment(line_text, &manifest);
+      continue;
+    }
     absl::StatusOr<Line> line = ParseLine(line_text);
     if (!line.ok()) return error(MessageOf(line.status()));
     const absl::Status added = Add(*std::move(line), &manifest);
@@ -123,10 +140,14 @@ std::string AofManifest::Format() const {
   std::string text;
   // An empty file would be taken for a damaged one.
   if (!base && history.empty() && incrs.empty()) text = "# no files yet\n";
+  // Before the files, so that a manifest that has lost its end still names them.
+  for (const SnapshotMark& mark : snapshots)
+    text += fmt::format("# snapshot {:x} {:x}\n", mark.path_hash, mark.fingerprint);
   if (base) AppendLine(*base, 'b', &text);
   for (const FileEntry& file : history) AppendLine(file, 'h', &text);
   for (const FileEntry& file : incrs) AppendLine(file, 'i', &text);
   if (ended) text.append(kEndedLine).push_back('\n');
+  if (is_superseded) text.append(kSupersededLine).push_back('\n');
   return text;
 }
 

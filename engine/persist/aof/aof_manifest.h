@@ -5,6 +5,8 @@
 //   file appendonly.aof.3.incr.aof seq 3 type h      history: in no use any more, about to be removed
 //   file appendonly.aof.4.incr.aof seq 4 type i      every write since the base, oldest first; seq grows
 //   # ended: ...                                     the server went on without this log, which may lack any number of writes
+//   # superseded: ...                                it has saved a snapshot since
+//   # snapshot 5f0c... 91ab...                       a SnapshotMark, in hexadecimal: the log has all that this snapshot has
 //
 // as Redis 7.0 and Valkey write it; names with odd characters are quoted as in config files, and keys that are not known
 // (newer servers) are skipped. This file is the text and its rules; aof_directory.h is the file.
@@ -26,6 +28,15 @@ enum class AofBaseKind : uint8_t { kSnapshot, kCommands };
 struct AofPlace {
   int64_t seq = 0;
   uint64_t offset = 0;
+};
+
+// Tells a snapshot file from others.
+struct SnapshotMark {
+  uint64_t path_hash = 0;
+  uint64_t fingerprint = 0;  // FingerprintOfBase
+
+  bool exists() const { return fingerprint != 0; }
+  bool operator==(const SnapshotMark&) const = default;
 };
 
 class AofManifest {
@@ -62,7 +73,10 @@ class AofManifest {
   std::vector<FileEntry> incrs;
   int64_t last_base_seq = 0;  // the highest given to a base, and to an incremental file
   int64_t last_incr_seq = 0;
-  bool ended = false;  // a comment to other servers
+  // These three are comments to other servers.
+  bool ended = false;
+  bool is_superseded = false;
+  std::vector<SnapshotMark> snapshots;
 };
 
 }  // namespace norn::persist

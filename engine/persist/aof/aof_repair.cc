@@ -234,7 +234,9 @@ absl::StatusOr<AofManifest> RebuildManifest(env::Disk& disk, const AofNames& nam
   std::erase_if(later, [&](const auto& file) { return file.seq <= manifest.last_incr_seq; });
   // History is listed before the files in use, so behind one of those no later file is history.
   bool certain = !manifest.incrs.empty();
-  if (!certain && !manifest.base && files->bases.size() == 1) manifest.base = files->bases[0];
+  if ((!certain || (manifest.incrs.size() == 1 && later.empty())) && !manifest.base &&
+      files->bases.size() == 1)
+    manifest.base = files->bases[0];
   if (manifest.base) certain |= later.size() <= 1;
   if (files->bases.empty()) certain |= !later.empty() && later[0].seq == 1;
   if (!certain) {

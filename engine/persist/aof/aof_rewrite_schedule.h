@@ -49,4 +49,12 @@ class AofRewriteBackoff {
   Instant not_before_ = Instant::Past();
 };
 
+// The pause between rewrites that the log cannot work without. It doubles from a second up to `pause_max`, and is at least five times
+// as long as the failed try took.
+inline Duration UrgentRewritePause(uint64_t failures, Duration took, Duration pause_max) {
+  constexpr uint64_t kDoublingsMax = 8;
+  const Duration pause = Duration::Millis(int64_t{500} << std::min(failures, kDoublingsMax));
+  return std::max(std::min(pause, pause_max), took * 5);
+}
+
 }  // namespace norn::persist

@@ -23,27 +23,37 @@ absl::StatusOr<AofIncrFile> OpenIncr(env::Disk& disk, const std::string& path, e
     if (!size.ok()) return size.status();
     file.old_bytes = *size;
   }
-  const uint64_t offset = file.old_bytes;
-  const std::string line = AofBlockLine::For("", offset, offset).Format(offset);
-  absl::Status status = file.write->Write(offset, std::span<const char>(line.data(), line.size()));
-  if (status.ok()) status = file.sync->Sync();
+  absl::Status status = WriteFirstLine(*file.write, file.old_bytes);
+  if (absl::IsResourceExhausted(status) && mode == env::OpenMode::kReadWrite) {
+    file.has_line = false;
+    status = file.write->Truncate(file.old_bytes);
+  }
   if (!status.ok()) return status;
   return file;
 }
 
-// Makes history of what a log left that was never switched on: it would seem to continue a manifest without incremental files.
-absl::Status RetireUnlistedIncrs(env::Disk& disk, const AofNames& names, AofManifest* manifest) {
+// Makes history of the files of one kind that an unfinished rewrite has left. They would seem to belong to a manifest that has none.
+absl::Status RetireUnlisted(env::Disk& disk, const AofNames& names,
+                            std::vector<AofManifest::FileEntry> AofFiles::*kind,
+                            int64_t AofManifest::*last_seq, AofManifest* manifest) {
   const absl::StatusOr<AofFiles> files = ListAofFiles(disk, names);
   if (!files.ok()) return files.status();
-  for (const AofManifest::FileEntry& file : files->incrs) {
+  for (const AofManifest::FileEntry& file : (*files).*kind) {
     if (manifest->InUse(file.name) || std::ranges::count(manifest->history, file) > 0) continue;
+    if (file.name == names.prefix) continue;  // no rewrite gives that name
     manifest->history.push_back(file);
-    manifest->last_incr_seq = std::max(manifest->last_incr_seq, file.seq);
+    manifest->*last_seq = std::max(manifest->*last_seq, file.seq);
   }
   return absl::OkStatus();
 }
 
 }  // namespace
+
+absl::Status WriteFirstLine(env::File& file, uint64_t old_bytes) {
+  const std::string line = AofBlockLine::For("", old_bytes, old_bytes).Format(old_bytes);
+  const absl::Status status = file.Write(old_bytes, std::span(line.data(), line.size()));
+  return status.ok() ? file.Sync() : status;
+}
 
 AofStore::Lock::Lock(AofStore& store) : store_(store) {
   while (store_.locked_) store_.unlocked_.Wait(Instant::Never());
@@ -85,17 +95,34 @@ absl::StatusOr<AofIncrFile> AofStore::Open(AofManifest manifest) {
   CHECK(locked_);
   absl::Status status = MakeAofDir(env_.disk(), names_);
   if (status.ok()) status = SyncFiles(manifest);
+  if (status.ok() && !manifest.base && (manifest.ended || manifest.empty())) {
+    status = RetireUnlisted(env_.disk(), names_, &AofFiles::bases, &AofManifest::last_base_seq,
+                            &manifest);
+  }
   if (!status.ok()) return status;
+  if (manifest.empty()) manifest.snapshots = snapshots_;
   absl::StatusOr<AofIncrFile> file =
       manifest.incrs.empty() ? CreateNextIncr(&manifest)
                              : OpenIncr(env_.disk(), names_.Path(manifest.incrs.back().name),
                                         env::OpenMode::kReadWrite);
   if (!file.ok()) return file;
-  if (std::exchange(manifest.ended, false)) status = StoreManifest(env_.disk(), names_, manifest);
-  if (!status.ok()) return status;
   manifest_ = std::move(manifest);
   manifest_loaded_ = true;
+  // A start has chosen this manifest as it is, and would again.
+  status = Update();
+  if (!status.ok() && !absl::IsResourceExhausted(status)) return status;
   return file;
+}
+
+absl::Status AofStore::Update() {
+  CHECK(locked_);
+  if (IsUpToDate()) return absl::OkStatus();
+  AofManifest next = manifest_;
+  next.snapshots = snapshots_;
+  next.ended = next.is_superseded = false;
+  const absl::Status status = StoreManifest(env_.disk(), names_, next);
+  if (status.ok()) manifest_ = std::move(next);
+  return status;
 }
 
 absl::Status AofStore::ReadManifest() {
@@ -110,13 +137,19 @@ absl::Status AofStore::ReadManifest() {
   return absl::OkStatus();
 }
 
-absl::Status AofStore::MarkEnded() {
+absl::Status AofStore::MarkEnded(bool is_superseded) {
   CHECK(locked_);
   const absl::StatusOr<bool> exists = FileExists(env_.disk(), names_.ManifestPath());
   if (!exists.ok() || !*exists) return exists.status();
   if (absl::Status loaded = ReadManifest(); !loaded.ok()) return loaded;
-  if (std::exchange(manifest_.ended, true)) return absl::OkStatus();
-  return StoreManifest(env_.disk(), names_, manifest_);
+  AofManifest next = manifest_;
+  next.ended = true;
+  next.is_superseded |= is_superseded;
+  if (is_superseded) next.snapshots.clear();
+  if (next == manifest_) return absl::OkStatus();
+  const absl::Status status = StoreManifest(env_.disk(), names_, next);
+  if (status.ok()) manifest_ = std::move(next);
+  return status;
 }
 
 // ---- incremental files ----
@@ -178,10 +211,19 @@ absl::StatusOr<AofStore::SyncedBase> AofStore::SyncBase(const std::string& temp_
 absl::Status AofStore::InstallBase(const std::string& temp_path, AofBaseKind kind, Tail tail) {
   CHECK(locked_);
   absl::Status status;
+  // The manifest must explain the new base, should the machine crash before it names that (CheckUnlistedBase, RefuseOrphans).
+  if (tail != Tail::kLastAdded && !manifest_.base) {
+    manifest_.ended = true;
+    status = StoreManifest(env_.disk(), names_, manifest_);
+  }
   AofManifest next = manifest_;
-  if (tail == Tail::kNone) status = RetireUnlistedIncrs(env_.disk(), names_, &next);
+  if (status.ok() && tail == Tail::kNone)
+    status =
+        RetireUnlisted(env_.disk(), names_, &AofFiles::incrs, &AofManifest::last_incr_seq, &next);
   if (!status.ok()) return status;
-  if (tail != Tail::kLastAdded) next.ended = tail == Tail::kNone;
+  next.ended = tail == Tail::kNone;
+  next.is_superseded = false;
+  next.snapshots = tail == Tail::kNone ? snapshots_at_cut_ : snapshots_;
   std::string incr_name;
   int64_t from_seq = INT64_MAX;  // no increments at all
   if (tail == Tail::kLastAdded) from_seq = last_added_seq_;

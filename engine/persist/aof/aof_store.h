@@ -13,6 +13,7 @@
 #include <string>
 #include <string_view>
 #include <utility>
+#include <vector>
 
 #include "engine/base/time.h"
 #include "engine/env/env.h"
@@ -28,7 +29,11 @@ struct AofIncrFile {
   std::unique_ptr<env::File> write;
   std::shared_ptr<env::File> sync;
   uint64_t old_bytes = 0;  // before that line
+  bool has_line = true;    // false: the disk was full, and WriteFirstLine is due before any append
 };
+
+// Ends a file of `old_bytes` with that line, and syncs it. Parks.
+absl::Status WriteFirstLine(env::File& file, uint64_t old_bytes);
 
 class AofStore {
  public:
@@ -68,14 +73,22 @@ class AofStore {
   // `listener` gets a manifest with a new base when its files are in place, before it is stored. It may park.
   void ListenToBases(BaseListener listener) { base_listener_ = std::move(listener); }
 
+  // The snapshots that have nothing which the data in memory lacks. Each manifest of a running log names them.
+  void SetSnapshots(std::vector<SnapshotMark> snapshots) { snapshots_ = std::move(snapshots); }
+  // Call it at the cut of a rewrite. The base of a log that is off has only the snapshots up to then.
+  void NoteCut() { snapshots_at_cut_ = snapshots_; }
+  bool IsUpToDate() const { return manifest_.snapshots == snapshots_ && !manifest_.ended; }
+
   // ---- All of these require a Lock, and park. Errors are the disk's, or LoadManifest's. ----
 
   // Syncs the files of a manifest that was loaded, and returns its last incremental file, or a new one if it has none.
   absl::StatusOr<AofIncrFile> Open(AofManifest manifest);
   // Does nothing if the manifest is known. A server that was started without a log may have an old one.
   absl::Status ReadManifest();
-  // Sets AofManifest::ended, if there is a manifest.
-  absl::Status MarkEnded();
+  // Sets AofManifest::ended and perhaps is_superseded, if there is a manifest.
+  absl::Status MarkEnded(bool is_superseded);
+  // Stores the manifest of a running log, unless IsUpToDate.
+  absl::Status Update();
 
   // Returns a new file behind the last, which a durable manifest names.
   absl::StatusOr<AofIncrFile> AddIncr();
@@ -99,6 +112,8 @@ class AofStore {
   BaseListener base_listener_;
   AofManifest manifest_;
   bool manifest_loaded_ = false;
+  std::vector<SnapshotMark> snapshots_;
+  std::vector<SnapshotMark> snapshots_at_cut_;
   int64_t last_added_seq_ = 0;
   bool locked_ = false;
   WaitQueue unlocked_;

@@ -305,6 +305,10 @@ class OutageFinder {
       steps.push_back({"Or go on without snapshots.",
                        {Command(primary, "CONFIG SET stop-writes-on-bgsave-error no")},
                        "all writes since the last snapshot, if the shard's nodes restart"});
+    } else if (said.Number("aof_enabled") == 1) {
+      steps.push_back({"Or go on without the AOF.",
+                       {Command(primary, "CONFIG SET appendonly no")},
+                       "all writes since the last snapshot, if the shard's nodes restart"});
     }
     return steps;
   }
@@ -732,8 +736,9 @@ class OutageFinder {
                                             : "takes no writes. The cause is unknown",
                                 StatesOf(primary)),
             .steps = {{"After a start or a partition, wait a few seconds."},
-                      {fmt::format("Otherwise read the log of {}, and check its links on the "
-                                   "cluster bus.",
+                      {fmt::format("Otherwise read the log of {}, and repair its links on the "
+                                   "cluster bus. If it is cut off for good, stop it: a replica "
+                                   "that reaches the majority takes over.",
                                    name(primary))}}};
   }
 

@@ -105,7 +105,8 @@ JsonText NodeJson(const ClusterStatus& status, const NodeRow& row) {
                      {"ops_per_second", OrNull(row.ops_per_second)},
                      {"snapshot_age_s", OrNull(row.snapshot_age_s)},
                      {"archive_lag_ms", OrNull(row.archive_lag_ms)},
-                     {"aside_files", found.report.Number("cluster_aside_files")}});
+                     {"aside_files", std::max(found.report.Number("aside_files"),
+                                              found.report.Number("cluster_aside_files"))}});
 }
 
 JsonText ShardsJson(const ClusterStatus& status) {

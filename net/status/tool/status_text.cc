@@ -131,10 +131,27 @@ std::vector<std::string> LossLines(const ClusterStatus& status) {
   return lines;
 }
 
+// Returns a clause, or "" if the operator has said so or the node does not tell.
+std::string WhyAsynchronous(const ClusterStatus& status, const NodeReport& member) {
+  const std::string cause = member.Text("cluster_sync_off_by");
+  const std::string id = member.Text("cluster_sync_off_by_node");
+  if (cause.empty() || cause == "target-sync-replicas") return "";
+  if (id.empty()) return " by default, because of " + cause;
+  const std::vector<size_t> nodes =
+      status.NodesWhere([&](size_t i) { return status.layout.nodes[i].line.id.view() == id; });
+  return fmt::format(" while {} {}", nodes.empty() ? id : status.NamesOf(nodes),
+                     cause == "other-server"  ? "runs Valkey or Redis"
+                     : cause == "old-release" ? "runs norn 0.7.0"
+                     : cause == "option-off"  ? "has target-sync-replicas 0"
+                                              : "is silent");
+}
+
 // Returns what a failover can lose under the settings of one member, as server/manual/guarantees.md states it.
-std::string FailoverExposure(const NodeReport& member) {
-  if (member.Text("sync_set").empty())
-    return "the writes that the replica has not received: replication is asynchronous";
+std::string FailoverExposure(const ClusterStatus& status, const NodeReport& member) {
+  if (member.Text("sync_set").empty()) {
+    return "the writes that the replica has not received: replication is asynchronous" +
+           WhyAsynchronous(status, member);
+  }
   if (member.Text("sync_set").find(',') == std::string::npos)
     return "the writes since the last replica left the in-sync set, if you force it";
   const auto lag = member.settings.find("durability-max-lag");
@@ -152,9 +169,18 @@ std::string RestartExposure(const NodeReport& member) {
     return fmt::format("an unknown amount: the AOF is {}, and CONFIG GET is refused",
                        has_aof ? "on" : "off");
   if (!has_aof) {
-    return found->second.empty() ? "all keys: there are no save points, and the AOF is off"
-                                 : "the writes since the last snapshot: the AOF is off";
+    const std::string option = member.Text("aof_off_by");
+    return fmt::format(
+        "{} the AOF is off{}",
+        found->second.empty() ? "all keys: there are no save points, and"
+                              : "the writes since the last snapshot:",
+        option.empty() || option == "appendonly" ? "" : " by default, because of " + option);
   }
+  const std::string first_rewrite = member.Text("aof_first_rewrite");
+  if (first_rewrite == "failed")
+    return "the writes since the last snapshot: the AOF could not be created";
+  if (first_rewrite == "pending")
+    return "the data that is in no file yet: the AOF's first rewrite has not ended";
   const auto pauses = member.settings.find("no-appendfsync-on-rewrite");
   if (pauses != member.settings.end() && pauses->second == "yes")
     return "the last 30 s or so of writes, if the power fails: no-appendfsync-on-rewrite is yes";
@@ -327,7 +353,7 @@ std::vector<std::string> ExposureLines(const ClusterStatus& status) {
     });
     if (member == members.end()) continue;
     const NodeReport& report = status.nodes[*member].report;
-    if (members.size() > 1) shards[{"A failover", FailoverExposure(report)}].push_back(i);
+    if (members.size() > 1) shards[{"A failover", FailoverExposure(status, report)}].push_back(i);
     shards[{members.size() > 1 ? "A crash of all members" : "A crash", RestartExposure(report)}]
         .push_back(i);
   }

@@ -23,6 +23,7 @@ struct Subject {
   bool all_serve;
   bool has_rivals;            // two primaries claim the same slots
   const NodeReport* primary;  // of its shard; null: it is in none
+  bool has_replicas;
 };
 
 struct Warning {
@@ -43,10 +44,15 @@ bool IsDenied(const Subject& s) { return s.report.outcome == NodeReport::Outcome
 bool IsOutOfReach(const Subject& s) { return s.state == NodeState::kUnasked && !IsDenied(s); }
 bool Syncs(const Subject& s) { return s.report.Number("master_sync_in_progress") == 1; }
 
+bool LacksAof(const Subject& s) {
+  return s.report.Text("aof_first_rewrite") == "failed" &&
+         s.report.Text("aof_last_write_status") == "ok";
+}
+
 bool FailsToPersist(const Subject& s) {
   return (s.node.up && s.node.disk_stalled) || s.report.Text("rdb_last_bgsave_status") == "err" ||
          s.report.Text("aof_last_write_status") == "err" ||
-         s.report.Text("aof_last_bgrewrite_status") == "err";
+         (s.report.Text("aof_last_bgrewrite_status") == "err" && !LacksAof(s));
 }
 
 bool IsFull(const Subject& s) {
@@ -150,7 +156,8 @@ constexpr Warning kWarnings[] = {
     {Severity::kDegraded, "full-sync", "A full sync or a load runs on", "", [](const Subject& s) { return s.node.up && !s.node.is_primary() && (Syncs(s) || s.node.loading); }},
     {Severity::kDegraded, "link-down", "Replication is interrupted on", "If its primary is up, the replica's log names the cause.", [](const Subject& s) { return s.node.up && s.node.link_broken && !Syncs(s) && !s.node.loading; }, "master_link_error"},
     {Severity::kDegraded, "replica-lag", "Writes that are over a second old are not confirmed by", "Check the replica's network, disk and load. A failover can lose those writes.", [](const Subject& s) { return s.report.is_lagging; }},
-    {Severity::kDegraded, "single-copy", "No replica confirms the writes of", "Start or add a replica.", [](const Subject& s) { return s.report.Text("sync_state") == "ok" && s.report.Text("sync_replicas") == "0"; }},
+    {Severity::kDegraded, "single-copy", "No replica confirms the writes of", "Start or add a replica.", [](const Subject& s) { return s.report.Text("sync_state") == "ok" && s.report.Text("sync_replicas") == "0" && s.has_replicas; }},
+    {Severity::kDegraded, "no-aof", "The AOF could not be created, so a crash loses the writes since the last snapshot, on", "Make room for two more snapshots in the data directory, and let the node write there. It tries again by itself, and its log names the cause. CONFIG SET appendonly no accepts the loss.", LacksAof},
     {Severity::kDegraded, "persistence", "Snapshots or the log cannot be written on", "The node's log names the cause.", FailsToPersist},
     {Severity::kDegraded, "memory-full", "Memory is full, and noeviction refuses new data, on", "Delete keys, or raise maxmemory.", IsFull},
     {Severity::kDegraded, "compression-needed", "The primary's data does not fit without value-compression on", "Set value-compression yes there and restart it, or give it more memory.", NeedsCompression},
@@ -158,7 +165,8 @@ constexpr Warning kWarnings[] = {
     {Severity::kDegraded, "tier-failing", "Values cannot be written to the SSD on", "Free or repair the disk of tier-dir. The node's log names the cause.", [](const Subject& s) { return s.report.Number("tier_write_failing") == 1; }},
     {Severity::kDegraded, "paused", "Clients are paused on", "CLIENT UNPAUSE ends that.", [](const Subject& s) { return s.report.Text("paused_reason") == "client_pause"; }},
     {Severity::kDegraded, "archive", "The archive fails or is over a minute behind on", "", [](const Subject& s) { return s.report.Text("archive_state") == "failing" || s.report.Number("archive_lag_milliseconds") > kArchiveLagMsMax; }, "archive_last_error"},
-    {Severity::kDegraded, "aside-files", "Files with writes that their shard has lost were set aside on", "They are named *.aside-* in the data directory. Load one as dump.rdb into a server outside the cluster, or remove it.", [](const Subject& s) { return s.report.Number("cluster_aside_files") > 0; }},
+    {Severity::kDegraded, "aside-files", "Files that may be the only copy of some writes were set aside on", "They are named *.aside-* in the data directory. To read one, start another server on a copy that has the name without that ending. Then remove it.", [](const Subject& s) { return s.report.Number("aside_files") > 0 || s.report.Number("cluster_aside_files") > 0; }},
+    {Severity::kNote, "aside-deleted", "Files that were set aside have been deleted for aside-max-size on", "The node's log names them.", [](const Subject& s) { return s.report.Number("aside_files_deleted") > 0; }, "aside_files_deleted"},
     {Severity::kNote, "unasked", "Only the endpoint's view is shown of", "Run this command in the nodes' network to see all problems.", [](const Subject& s) { return IsOutOfReach(s) && s.through_endpoint; }},
     {Severity::kNote, "compression-differs", "value-compression differs from the primary's on", "A node that does not compress may not hold the data of one that does. Give them the same setting.", [](const Subject& s) { return DiffersInCompression(s) && !NeedsCompression(s); }},
     {Severity::kNote, "tier-differs", "The primary keeps values on SSD, but there is no tier-dir on", "A node without it may not hold the primary's data. Give them the same setting.", [](const Subject& s) { return LacksTier(s) && !NeedsTier(s); }},
@@ -215,14 +223,17 @@ void FindWarnings(ClusterStatus& status) {
   const bool all_serve = status.unassigned.empty() && std::ranges::count(status.serves, false) == 0;
   const bool has_rivals = std::ranges::any_of(status.nodes, &NodeStatus::is_rival);
   std::vector<const NodeReport*> primaries(status.nodes.size());
+  std::vector<bool> has_replicas(status.nodes.size());
   for (const LayoutShard& shard : status.shards) {
+    has_replicas[shard.primary()] = shard.members.size() > 1;
     for (const size_t member : shard.members)
       primaries[member] = &status.nodes[shard.primary()].report;
   }
   for (const Warning& warning : kWarnings) {
     const std::vector<size_t> nodes = status.NodesWhere([&](size_t i) {
       return warning.holds({status.layout.nodes[i], status.nodes[i].state, status.nodes[i].report,
-                            status.through_endpoint, all_serve, has_rivals, primaries[i]});
+                            status.through_endpoint, all_serve, has_rivals, primaries[i],
+                            has_replicas[i]});
     });
     if (nodes.empty()) continue;
     const NodeReport& first = status.nodes[nodes[0]].report;
