@@ -8,6 +8,7 @@
 #include <sstream>
 #include <vector>
 
+#include "scenarios/testbed/nodes/durability_options.h"
 #include "scenarios/testbed/nodes/load_engine.h"
 #include "scenarios/testbed/spec/contradictions.h"
 #include "scenarios/testbed/spec/scenario_file.h"
@@ -55,6 +56,7 @@ std::optional<Scenario> LoadScenario(const std::string& path, ScenarioUse use) {
     if (use == ScenarioUse::kList && choice.name == release) continue;
     for (const std::string& value : choice.values) {
       if (choice.name == kNodeTimeoutOption && value == kUnsetNodeTimeout) continue;
+      if (choice.name == "appendonly" && value == kRealDefaults) continue;
       const absl::Status status = CheckNodeOption(choice.name, value);
       if (status.ok()) continue;
       fmt::print(stderr, "norn-sim: {}:{}: node.options: {}\n", path, choice.line,

@@ -84,7 +84,6 @@ class NornServer : public Server {
     if (absl::Status s = ReadFile(&config); !s.ok()) return s;
     if (tls::IsWanted(config.options)) RenewIdentity();
     net::SettleSimulated(env_, config.options);
-    from_snapshot_ = !config.options.appendonly;
     host_ = std::make_unique<net::NodeHost>(env_, std::move(config));
     const absl::Status status = host_->Start();
     if (status.ok()) EnforceMemoryLimit(env_, *host_);
@@ -149,7 +148,7 @@ class NornServer : public Server {
     state.applied = replication.stream().offset();
     state.last_write = sync.gate().latest();
     state.acknowledged = state.leads ? sync.gate().committed() : Acknowledged(replication);
-    state.from_snapshot = from_snapshot_;
+    state.from_snapshot = !files.log().loaded_end();
     state.must_sync = sync.data_id().needs_sync() && files.LogIsOn();
     state.log_appended = files.log().appended();
     state.log_synced = files.log().synced();
@@ -214,7 +213,6 @@ class NornServer : public Server {
   const ServerOptions options_;
   std::unique_ptr<net::NodeHost> host_;
   IndexAudit index_audit_;
-  bool from_snapshot_ = false;
   StreamOffset safe_ = -1;  // at the last look
   StreamOffset acknowledged_ = -1;
   std::optional<MemberView> view_;          // once it is started, in a cluster

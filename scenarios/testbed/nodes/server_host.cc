@@ -5,6 +5,8 @@
 #include "scenarios/testbed/nodes/commit_stalls.h"
 #include "scenarios/testbed/nodes/data_delays.h"
 
+#include "scenarios/testbed/nodes/durability_options.h"
+
 namespace norn::scenarios {
 namespace {
 
@@ -49,7 +51,7 @@ void ServerHost::Start() {
     preparing_ = true;
     if (prepare_) std::exchange(prepare_, nullptr)(env);
     preparing_ = false;
-    server_ = factory_(env, options_);
+    server_ = factory_(env, OptionsOfProcess(options_));
     if (!release_.empty() && release_ != server_->release()) ++release_changes_;
     release_ = server_->release();
     delays_->SetStarting(true);

@@ -7,6 +7,7 @@
 #include "engine/base/number.h"
 #include "engine/base/words.h"
 #include "engine/config/node_timeout.h"
+#include "scenarios/testbed/nodes/durability_options.h"
 #include "scenarios/testbed/spec/check_choice.h"
 #include "scenarios/testbed/spec/shard_zones.h"
 #include "scenarios/testbed/spec/story_options.h"
@@ -76,6 +77,7 @@ Drawn Draw(const Scenario& scenario, const faults::PrngOf& prng_of) {
   drawn.timeout = Duration::Nanos(draw("timeout", clients.timeout_ns));
   DrawOptions("option", scenario.node.options, prng_of, &drawn.options);
   LeavePlacesOut(scenario, &drawn.options);
+  ResolveRealDefaults(scenario.cluster.enabled(), scenario.HasReleases(), &drawn.options);
   for (int64_t i = 0; i < scenario.node.zones; ++i)
     drawn.zones.push_back(ZoneName(static_cast<size_t>(i)));
   drawn.replicas = static_cast<size_t>(draw("replicas", scenario.node.replicas));

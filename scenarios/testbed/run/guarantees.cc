@@ -20,6 +20,8 @@ WriteChecker::Settings WriteSettingsOf(const Scenario& scenario, const Drawn& dr
                                                  IsNonZero(drawn, "target-sync-replicas") &&
                                                  !IsNonZero(drawn, "durability-max-lag"),
                                   .recovery = Duration::Seconds(5)};
+  settings.reads_await_log = LogsAlways(drawn) && !scenario.HasReleases() &&
+                             drawn.Option("no-appendfsync-on-rewrite") != "yes";
   // A plan changes no option and edits no file, so the options alone say what a restart keeps.
   if (!scenario.drill.enabled()) {
     settings.restarts_keep = LogsAlways(drawn) || scenario.cluster.restarts_keep;

@@ -10,13 +10,17 @@
 #include "scenarios/testbed/spec/steps.h"
 
 namespace norn::scenarios {
-namespace {
 
 bool IsAlwaysSynchronous(const Scenario& scenario) {
   const std::vector<OptionChoice>& options = scenario.node.options;
   const auto target = std::ranges::find(options, "target-sync-replicas", &OptionChoice::name);
-  return target != options.end() && std::ranges::count(target->values, "0") == 0;
+  if (target != options.end()) return std::ranges::count(target->values, "0") == 0;
+  const auto log = std::ranges::find(options, "appendonly", &OptionChoice::name);
+  return log != options.end() && log->values == std::vector<std::string>{"default"} &&
+         !scenario.HasReleases();
 }
+
+namespace {
 
 bool IsGuaranteedCommand(const std::vector<std::string>& command) {
   if (command.size() < 2 || !WordIs(command[0], "cluster")) return false;

@@ -19,4 +19,7 @@ bool IsExactRun(const Scenario& scenario);
 // Returns the part of an exact run that no guarantee covers, or "". This also keeps `minimise` from removing what a guarantee requires.
 std::string ExactRunContradiction(const Scenario& scenario);
 
+// Tells whether every seed of the scenario replicates synchronously.
+bool IsAlwaysSynchronous(const Scenario& scenario);
+
 }  // namespace norn::scenarios

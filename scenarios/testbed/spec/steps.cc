@@ -81,6 +81,8 @@ std::string_view ExpectedWord(Act act, size_t index, const std::string& word) {
       return word == "pass" || VerdictNamed(word)
                  ? ""
                  : "verdict: pass, drop, reset, reject, unreachable or close";
+    case Act::kDecay:
+      return ParseUint64(word).value_or(UINT64_MAX) <= 100 ? "" : "number up to 100";
     case Act::kFill:
       return ParseMemory(word).value_or(UINT64_MAX) <= kFillBytesMax ? "" : "size of up to 4gb";
     case Act::kWork:

@@ -57,6 +57,7 @@ enum class Act : uint8_t {
   kFirewall,
   kSuspend,
   kClone,
+  kDecay,
   // The rest need a fleet.
   kFill,
   kWork,
@@ -126,6 +127,7 @@ inline constexpr auto kActRows = std::to_array<ActRow>({
     {"firewall", true, true, 2, 3, "firewall FROM TO LASTS VERDICT VERDICT-BACK [bus]"},
     {"suspend", false, true, 0, 0, "suspend NODE LASTS"},
     {"clone", false, true, 0, 0, "clone NODE LASTS"},
+    {"decay", false, true, 1, 1, "decay NODE LASTS PERCENT"},
     {"fill", false, true, 1, 1, "fill LASTS BYTES", false},
     {"work", false, true, 1, 1, "work LASTS PERCENT", false},
     {"heat", false, true, 1, 1, "heat TAG LASTS PERCENT"},

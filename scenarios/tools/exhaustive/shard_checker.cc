@@ -85,6 +85,7 @@ void ShardChecker::CheckWinner(size_t node) {
   const WriteId data = process(node).data;
   // Only a member that answers can show that a data id was restored with older files.
   if (winner.restored) committed_ = tree_.Common(committed_, data);
+  if (agreed_set_.live() && !IsInSet(node)) committed_ = CommittedAndKept(node);
   if (only_planned_ && !tree_.Holds(data, acknowledged_))
     Fail("planned_loses_nothing", node, "wins without an acknowledged write");
   if (!process(node).recovering) return;
@@ -107,6 +108,34 @@ void ShardChecker::CheckWinner(size_t node) {
                        tree_[theirs].term, tree_[theirs].offset));
     }
   }
+}
+
+// Y8 of shard_recovery.h loses only what no member of the set has, in memory or in its files. A cache gives up an absent one.
+WriteId ShardChecker::CommittedAndKept(size_t winner) const {
+  WriteId kept = tree_.Common(committed_, process(winner).data);
+  for (size_t i = 0; i < bus_.size(); ++i) {
+    if (!hosts_.IsDataNode(i) || !agreed_set_.HasNode(bus_.IdOf(i))) continue;
+    const bool is_given_up = !config_.keeps_files() && !(Works(i) && hosts_.Reaches(winner, i));
+    const std::optional<DataImage>& files = hosts_[i].written.image;
+    if (is_given_up || (!hosts_.IsLoaded(i) && !files)) continue;
+    kept = std::max(kept,
+                    tree_.Common(committed_, hosts_.IsLoaded(i) ? process(i).data : files->data));
+  }
+  return kept;
+}
+
+// The members of every set that may be the last one work.
+bool ShardChecker::IsSetPresent() const {
+  for (size_t i = 0; i < bus_.size(); ++i) {
+    if (!hosts_.IsDataNode(i) || Works(i)) continue;
+    if (agreed_set_.HasNode(bus_.IdOf(i))) return false;
+    for (size_t voter = 0; voter < bus_.size(); ++voter) {
+      const cluster::SyncSet& stored = bus_.member(voter).election().record().SetOf(hosts_.shard());
+      if (bus_.IsUp(voter) && stored.IsAfter(agreed_set_) && stored.HasNode(bus_.IdOf(i)))
+        return false;
+    }
+  }
+  return true;
 }
 
 // Y3 of shard_recovery.h. The voters may not have heard of the primary's last moments.
@@ -247,7 +276,7 @@ bool ShardChecker::IsCacheWithoutData() const {
 }
 
 bool ShardChecker::MayLead(size_t node) const {
-  if (config_.sync) return IsInSet(node);
+  if (config_.sync) return IsInSet(node) || IsSetPresent();
   if (IsCacheWithoutData()) return true;
   const ModelProcess& self = process(node);
   if (!self.primary || Works(*self.primary))

@@ -69,6 +69,8 @@ class ShardChecker {
   bool HasLeftoverSnapshot(size_t node) const;
   bool IsCacheWithoutData() const;
   bool IsInSet(size_t node) const;
+  bool IsSetPresent() const;
+  WriteId CommittedAndKept(size_t winner) const;
   bool MayLead(size_t node) const;
 
   const ShardConfig& config_;

@@ -388,6 +388,7 @@ void ShardModel::JoinBus(size_t node) {
   options.election.validity_factor = kValidityFactor;
   options.election.replica_ping_period = kPingPeriod;
   options.election.sync.target = config_.sync ? 1 : 0;
+  options.election.unclean_recovery = true;
   options.witness = !hosts_.IsDataNode(node);
   Create(node, std::move(options), process(node).first_file, kTick * 2);
   if (hosts_.shard().empty()) hosts_.set_shard(member(node).view().self().shard);

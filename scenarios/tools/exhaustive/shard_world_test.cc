@@ -48,9 +48,10 @@ TEST(ShardWorld, TheSameStepsGiveTheSameLog) {
   EXPECT_EQ(logs[0], logs[1]);
 }
 
-TEST(ShardWorld, AnUnsyncedLogKeepsItsDataIdOnlyWhileTheHostStaysUp) {
-  EXPECT_EQ(OutcomeOf(kSyncEverySec, "kill0+0 kill1+0"), "serves");
-  EXPECT_EQ(OutcomeOf(kSyncEverySec, "power0+0 power1+0"), "waits");
+TEST(ShardWorld, AfterAPowerFailureTheSetAwaitsItsMembersAndThenServes) {
+  EXPECT_EQ(OutcomeOf(kSyncEverySec, "kill0+0 kill1+0 lose0+0"), "serves");
+  EXPECT_EQ(OutcomeOf(kSyncEverySec, "power0+0 power1+0 lose0+0"), "waits");
+  EXPECT_EQ(OutcomeOf(kSyncEverySec, "power0+0 power1+0"), "serves");
 }
 
 // The replica saves its win and crashes; the witness saves a promise to the primary and crashes. These are steps 5 and 2, and the
@@ -152,10 +153,10 @@ TEST(ShardWorld, ARestartedReplicaStillWaitsForAPrimaryWithFilesThatDiesInEveryL
   EXPECT_EQ(OutcomeOf(kAsyncLog, "kill1+12000 crashloop0+0"), "waits");
 }
 
-TEST(ShardWorld, OnlyAnAsynchronousCacheElectsAnEmptyReplica) {
+TEST(ShardWorld, ACacheElectsAnEmptyReplica) {
   EXPECT_EQ(OutcomeOf(kAsyncCache, "kill1+0 kill0+0 lose0+0"), "serves");
   EXPECT_EQ(OutcomeOf({.storage = Storage::kNone, .sync = true}, "kill1+0 kill0+0 lose0+0"),
-            "waits");
+            "serves");
 }
 
 TEST(ShardWorld, ALeftoverSnapshotDoesNotOutrankTheRestartedPrimary) {

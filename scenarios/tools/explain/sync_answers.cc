@@ -67,6 +67,8 @@ std::string_view SyncRisk(SyncNews news) {
       return "A failover may lose the writes since then.";
     case SyncNews::kForced:
       return "Acknowledged writes that it lacked are lost.";
+    case SyncNews::kFurthest:
+      return "Writes that were on no member's disk, as after a power failure, are lost.";
     case SyncNews::kSetAside:
       return "The shard lacks them; that file may be their only copy.";
     case SyncNews::kReplaced:
@@ -108,6 +110,8 @@ std::string SyncSentence(const Incident& incident, const Incident::Event& event,
       return who + " refused to serve, as the cluster has a node that is not norn";
     case SyncNews::kForced:
       return who + " took over by an operator's order, from outside the in-sync set";
+    case SyncNews::kFurthest:
+      return who + " took over as the furthest node, since no member could prove its data";
     case SyncNews::kSetAside:
       return fmt::format("the shard started again without the keys of {}, which it saved in {}",
                          who, detail("", ","));

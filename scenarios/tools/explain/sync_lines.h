@@ -25,6 +25,7 @@ enum class SyncNews : uint8_t {
   kForced,
   kSetAside,  // details: "FILE, which ..."
   kReplaced,  // details: "after offset 10 up to 20 may be lost. ..."
+  kFurthest,
 };
 
 inline SyncNews SyncNewsOf(const Incident::Event& event) {
@@ -33,7 +34,7 @@ inline SyncNews SyncNewsOf(const Incident::Event& event) {
 
 inline std::optional<LogMeaning> SyncMeaningOf(std::string_view message) {
   // By SyncNews.
-  constexpr std::array<std::string_view, 12> kBeginnings = {
+  constexpr std::array<std::string_view, 13> kBeginnings = {
       "In-sync set ",
       "Synchronous replication of this shard has ended",
       "Fewer synchronous replicas answer than min-sync-replicas",
@@ -47,6 +48,7 @@ inline std::optional<LogMeaning> SyncMeaningOf(std::string_view message) {
       "This node leads by an operator's order without being in the in-sync set",
       "The shard started again without this node's keys. They are saved in ",
       "Uncommitted writes are replaced by the new primary's data: those ",
+      "This node leads as the furthest copy",
   };
   for (size_t news = 0; news < kBeginnings.size(); ++news) {
     if (!message.starts_with(kBeginnings[news])) continue;

@@ -31,7 +31,8 @@ constexpr std::string_view kExactDeployments =
     "cluster.shards=3 cluster.replicas=1";
 // Those of guarantees.md.
 constexpr std::string_view kExactDurability =
-    "appendonly=||yes ; appendonly=||yes ; target-sync-replicas=1 appendonly=|yes ; "
+    "appendonly=default ; appendonly=default ; appendonly=no|yes ; target-sync-replicas=1 "
+    "appendonly=no|yes ; "
     "target-sync-replicas=1 appendonly=yes appendfsync=always";
 
 // The steps of one guarantee, as forms of orders.h. P is a primary, R a replica or the witness, N any node, and T a hash tag.
@@ -44,7 +45,6 @@ struct Guarantee {
   int64_t count_max = 3;
 };
 
-constexpr Guarantee kRestartGuarantee = {5, "term P|N DOWN"};
 constexpr auto kGuarantees = std::to_array<Guarantee>({
     {12, "kill P DOWN"},
     {2, "kill R DOWN"},
@@ -52,7 +52,7 @@ constexpr auto kGuarantees = std::to_array<Guarantee>({
      .steps = "power P|P|R DOWN",
      .needed_option = "target-sync-replicas",
      .count_max = 1},
-    kRestartGuarantee,
+    {5, "term P|N DOWN"},
     {3, "send ?R CLUSTER FAILOVER"},
     {.weight = 2, .steps = "switch N", .needed_option = "sentinel-port"},
     {4, "send ?P CLUSTER MIGRATESLOTS SLOTSRANGE $slot $slot NODE $id", 2},
@@ -81,8 +81,7 @@ class ExactDrawer {
   Scenario Draw() {
     for (const std::string_view settings : {kExactDefaults, kExactDeployments, kExactDurability})
       ApplySettings(settings, prng_, &scenario_);
-    // With mixed releases each start takes one of them, so restarts are upgrades and downgrades.
-    const Guarantee* guarantee = scenario_.HasReleases() ? &kRestartGuarantee : DrawGuarantee();
+    const Guarantee* guarantee = DrawGuarantee();
     Duration at;
     for (int64_t count = std::min(prng_.Between(2, 3), guarantee->count_max); count > 0; --count) {
       at = at + Duration::Millis(prng_.Between(0, 2000));
@@ -99,9 +98,11 @@ class ExactDrawer {
     const Guarantee* drawn = nullptr;
     int64_t total = 0;
     for (const Guarantee& guarantee : kGuarantees) {
-      const bool has_option = guarantee.needed_option.empty() ||
-                              std::ranges::count(scenario_.node.options, guarantee.needed_option,
-                                                 &OptionChoice::name) > 0;
+      const bool has_option =
+          guarantee.needed_option.empty() ||
+          (guarantee.needed_option == "target-sync-replicas" && IsAlwaysSynchronous(scenario_)) ||
+          std::ranges::count(scenario_.node.options, guarantee.needed_option, &OptionChoice::name) >
+              0;
       if (!has_option || scenario_.cluster.shards.low < guarantee.shards_min) continue;
       total += guarantee.weight;
       if (prng_.Between(1, total) <= guarantee.weight) drawn = &guarantee;

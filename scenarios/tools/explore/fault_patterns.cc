@@ -40,6 +40,7 @@ constexpr auto kFaultPatterns = std::to_array<FaultPattern>({
     {10, "NOW cut|block P R REPLACED, SOON|LATER send R CLUSTER FAILOVER |FORCE|FORCE|TAKEOVER"},
     {12, "NOW lag ALL P REPLACED, LATER block P ALL REPLACED, NOW cut P R REPLACED, SOON send R CLUSTER FAILOVER FORCE"},
     {20, "NOW cut R OTHERS REPLACED, SOON send R CLUSTER FAILOVER, SOON cut P R REMOVED"},
+    {20, "NOW decay P|P|P|R|V REPLACED|REMOVED 20|40|60, END isolate P REPLACED"},
     {6, "NOW suspend P NOTICED|REPLACED"},
     // A firewall stands before a primary that lives.
     {6, "NOW firewall ALL P REPLACED reset|reject|close drop|reject|pass"},

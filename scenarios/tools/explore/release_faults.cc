@@ -49,4 +49,6 @@ Scenario WithoutKnownFaults(Scenario scenario, std::span<const KnownFault> fault
   return scenario;
 }
 
+bool IsNewOption(std::string_view name) { return name == "aside-max-size"; }
+
 }  // namespace norn::scenarios

@@ -21,4 +21,7 @@ std::span<const KnownFault> KnownFaults();
 // Removes the steps that one of the scenario's releases is known to fail.
 Scenario WithoutKnownFaults(Scenario scenario, std::span<const KnownFault> faults = KnownFaults());
 
+// Tells whether the last release lacks that option.
+bool IsNewOption(std::string_view name);
+
 }  // namespace norn::scenarios

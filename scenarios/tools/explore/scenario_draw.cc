@@ -11,7 +11,9 @@
 
 #include <iterator>
 #include "engine/base/number.h"
+#include "engine/config/node_timeout.h"
 #include "engine/config/table.h"
+#include "scenarios/testbed/nodes/durability_options.h"
 #include "scenarios/testbed/nodes/layout.h"
 #include "scenarios/testbed/nodes/server.h"
 #include "scenarios/testbed/operations/steps/orders.h"
@@ -19,6 +21,7 @@
 #include "scenarios/testbed/run/fault_costs.h"
 #include "scenarios/testbed/spec/drill_rows.h"
 #include "scenarios/testbed/spec/steps.h"
+#include "scenarios/testbed/spec/story_options.h"
 #include "scenarios/tools/explore/blind_draw.h"
 #include "scenarios/tools/explore/client_draw.h"
 #include "scenarios/tools/explore/compression_draw.h"
@@ -57,10 +60,11 @@ constexpr std::array kLinkActs = {Act::kIsolate, Act::kCut, Act::kBlock, Act::kL
 
 // One seed in this many draws an exact run (exact.md).
 constexpr uint64_t kExactOneIn = 3;
-// One exact run in this many mixes this release with the last one, without the steps of release_faults.h.
-constexpr uint64_t kMixedExactOneIn = 8;
-// One in this many of the other seeds mixes the two releases.
-constexpr uint64_t kMixedOneIn = 32;
+// The share of the seeds that may mix this release with the last one, and do: a quarter of all. They lack the steps of
+// release_faults.h.
+constexpr uint64_t kMixedPercent = 38;
+// One in this many of the runs with drawn steps leaves the options of durability unset.
+constexpr uint64_t kRealDefaultsOneIn = 3;
 
 // Scenarios in which no client of an endpoint may see an error.
 constexpr auto kPlannedActWeights = std::to_array<ActWeight>({
@@ -137,12 +141,13 @@ class ScenarioDrawer {
     scenario_.seed = static_cast<int64_t>(seed);
     scenario_.judges_all = true;
     profile_ = fleet_ ? Profile::kRich : ProfileOf(seed);
-    if (mixed_ && seed / kMixedOneIn % 2 == 1) profile_ = Profile::kPatterns;
     // The rows describe this release.
     if (profile_ > Profile::kPatterns && !own_engine_) profile_ = Profile::kPatterns;
     if (profile_ == Profile::kPatterns && own_engine_) group_ = PatternGroupOf(seed);
     for (const config::Row& row : config::OptionTable()) {
-      if (!workloads::ValuesOf(row).empty() && !IsOfCompression(row.name)) options_.push_back(&row);
+      const bool is_known = own_engine_ || !IsNewOption(row.name);
+      if (is_known && !workloads::ValuesOf(row).empty() && !IsOfCompression(row.name))
+        options_.push_back(&row);
     }
   }
 
@@ -173,8 +178,11 @@ class ScenarioDrawer {
     if (!own_engine_) SetOption(std::string(kReleaseOption), release_);
     DrawSteps();
     // The watchers take no account of a second majority.
-    if (!mixed_ && group_ != PatternGroup::kForcedRecovery) DrawConcurrentWorkloads();
+    if (group_ != PatternGroup::kForcedRecovery) DrawConcurrentWorkloads();
     CompleteScript(&scenario_);
+    // A scenario names its timeout once.
+    if (std::ranges::count(scenario_.node.options, kNodeTimeoutOption, &OptionChoice::name) > 0)
+      scenario_.cluster.node_timeout_ns = Scenario().cluster.node_timeout_ns;
     return std::move(scenario_);
   }
 
@@ -186,6 +194,10 @@ class ScenarioDrawer {
     const config::Row* option = nullptr;
   };
 
+  // By the seed alone, so that the other draws stay as they are.
+  bool IsDrawn(std::string_view purpose, uint64_t one_in) const {
+    return sim::PrngFor(static_cast<uint64_t>(scenario_.seed), purpose).OneIn(one_in);
+  }
   static Range One(int64_t value) { return {value, value}; }
   template <typename Items>
   auto Pick(const Items& items) {
@@ -247,6 +259,13 @@ class ScenarioDrawer {
     const int timeout_ms =
         group_ == PatternGroup::kFirewall ? 2000 : Pick(std::array{500, 500, 700, 1500});
     scenario_.cluster.node_timeout_ns = One(Duration::Millis(timeout_ms).ns);
+    // A single shard has the short default, whose patterns fit into a run. Beside 0.7.0 it is the same.
+    if (patterns && shards == 1 && group_ == PatternGroup::kFailover &&
+        IsDrawn("default timeout", 2)) {
+      SetOption("cluster-single-shard", "yes");
+      SetOption(std::string(kNodeTimeoutOption), std::string(kUnsetNodeTimeout));
+      scenario_.cluster.node_timeout_ns = One(Duration::Millis(config::kShortNodeTimeoutMs).ns);
+    }
     layout_ = {static_cast<size_t>(shards), static_cast<size_t>(replicas)};
     nodes_ = layout_.nodes();
   }
@@ -318,7 +337,7 @@ class ScenarioDrawer {
   }
 
   void DrawOptions() {
-    for (int64_t count = mixed_ ? 0 : prng_.Between(0, 8); count > 0; --count) {
+    for (int64_t count = prng_.Between(0, 8); count > 0; --count) {
       const config::Row& option = *Pick(options_);
       if (workloads::CostOfOption(option.name) != cost::kNothing) continue;
       if (!own_engine_ && option.name.starts_with("cluster-single-shard")) continue;
@@ -326,6 +345,10 @@ class ScenarioDrawer {
     }
     SetOption("repl-diskless-sync-delay", "0");
     const uint64_t files = FitOptionsToGroup(Pick(std::array<uint64_t, 6>{0, 1, 1, 2, 3, 4}));
+    if (group_ != PatternGroup::kCache && IsDrawn("real defaults", kRealDefaultsOneIn)) {
+      promised_ = own_engine_ && layout_.replicas > 0;
+      return SetOption("appendonly", std::string(kRealDefaults));
+    }
     // Save points that are reached leave a node with an older snapshot, as in real life.
     SetOption("save", files != 1 ? "" : Pick(std::array{"3600 1", "1 1", "1 1", "1 1"}));
     SetOption("appendonly", files >= 2 ? "yes" : "no");
@@ -336,6 +359,7 @@ class ScenarioDrawer {
     promised_ = true;
     SetOption("target-sync-replicas", prng_.OneIn(3) ? "-1" : "1");
     if (prng_.OneIn(4)) SetOption("min-sync-replicas", "1");
+    if (own_engine_ && IsDrawn("recovery", 2)) SetOption("sync-unclean-recovery", "yes");
   }
 
   // By the seed alone, so that the other draws stay as they are.
@@ -683,8 +707,11 @@ bool DrawsExactRun(uint64_t seed, std::string_view release) {
 }
 
 bool MixesReleases(uint64_t seed, std::string_view release) {
-  const uint64_t one_in = DrawsExactRun(seed) ? kExactOneIn * kMixedExactOneIn : kMixedOneIn;
-  return release.empty() && seed % one_in == 0;
+  // The rows of the phased and exclusive workloads describe this release.
+  const bool may_mix =
+      DrawsExactRun(seed) || ProfileOf(seed) <= Profile::kLean ||
+      (ProfileOf(seed) == Profile::kPatterns && PatternGroupOf(seed) == PatternGroup::kFailover);
+  return release.empty() && may_mix && sim::PrngFor(seed, "releases").Below(100) < kMixedPercent;
 }
 
 }  // namespace norn::scenarios

@@ -133,7 +133,7 @@ TEST(DrawScenario, AThirdOfTheSeedsAreExactRunsWithTheDefaultNodeTimeout) {
 TEST(DrawScenario, MixedReleasesGetTheChecksOfRecoveryAndAllFaults) {
   std::set<Act> acts;
   bool has_endless_fault = false;
-  for (uint64_t seed = 8; seed <= 32000; seed += 8) {
+  for (uint64_t seed = 1; seed <= 8000; ++seed) {
     if (!MixesReleases(seed)) continue;
     const Scenario scenario = DrawScenario(seed);
     for (const char* check : {"position_true", "best_recovers", "last_copy_kept", "shard_recovers"})
@@ -161,7 +161,7 @@ TEST(DrawScenario, MixesReleasesInSomeClustersUnlessOneIsNamed) {
     EXPECT_EQ(release_of(DrawScenario(seed, "0.7.0")), "0.7.0");
     mixed += MixesReleases(seed) && scenario.cluster.shards.low > 0 ? 1 : 0;
   }
-  EXPECT_EQ(mixed, 10);
+  EXPECT_EQ(mixed, 33);
 }
 
 }  // namespace

@@ -16,7 +16,7 @@ constexpr Duration kLogSyncedAfter = Duration::Millis(1200);
 // On top of some node timeouts: an election that has failed is repeated by then.
 constexpr Duration kElectionRetryMax = Duration::Seconds(6);
 // A primary waits for a confirmation for a node timeout and at least this long, and replies within the margin.
-constexpr Duration kCommitWaitMin = Duration::Seconds(2);
+constexpr Duration kCommitWaitMin = Duration::Seconds(4);
 constexpr Duration kCommitWaitMargin = Duration::Millis(250);
 
 // Runs the steps one after another, from the first poll on. Their answers are ignored: a test may have faults of its own, under which
@@ -229,8 +229,15 @@ CommandFaults::Step CommandFaults::Recover(const VictimPtr& victim) {
       return cluster_.PrimariesTakeWrites() || cluster_.now() >= until;
     });
   };
+  // A promoted replica still reads what reaches its link within a moment.
+  const Step await_link_end = [this, victim] {
+    return DoneWhen([this, victim, at = cluster_.now() + Duration::Millis(50)] {
+      return !victim->blocked || cluster_.now() >= at;
+    });
+  };
   Steps steps = {restart, Settle(), await_writes};
-  if (!victim->replicas.empty()) steps.insert(steps.begin(), {Settle(), PromoteUnelected(victim)});
+  if (!victim->replicas.empty())
+    steps.insert(steps.begin(), {Settle(), PromoteUnelected(victim), await_link_end});
   return [steps] { return InSequence(steps); };
 }
 

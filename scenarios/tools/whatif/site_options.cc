@@ -9,6 +9,7 @@
 
 #include "engine/base/check.h"
 #include "engine/base/status.h"
+#include "engine/config/durability.h"
 #include "engine/config/node_timeout.h"
 #include "engine/config/table.h"
 #include "engine/config/words.h"
@@ -179,6 +180,11 @@ absl::StatusOr<SiteOptions> ReadSiteOptions(const std::string& file,
   for (const std::string& setting : settings) {
     if (const absl::Status status = Apply(setting, config->options); !status.ok()) return status;
   }
+  // The file may be Valkey's, so what it does not say is off, as there.
+  if (!config::IsAppendOnlySet(config->options))
+    Apply("appendonly=no", config->options).IgnoreError();
+  if (!config::IsSyncTargetSet(config->options))
+    Apply("target-sync-replicas=0", config->options).IgnoreError();
   config::Settle(config->options);
   const int64_t timeout_ms = config->options.cluster_node_timeout;
   if (timeout_ms < kTimeoutMsMin || timeout_ms > kTimeoutMsMax) {
@@ -201,7 +207,8 @@ absl::StatusOr<SiteOptions> ReadSiteOptions(const std::string& file,
     const bool always = row.name == "save" || row.name == kNodeTimeoutOption;
     // The first is a story's own; the second follows from it.
     if (row.name == "cluster-enabled" || row.name == "databases") continue;
-    if (!always && value == config::Format(row, plain->options)) continue;
+    const config::Options& usual = row.name == "appendonly" ? config::Defaults() : plain->options;
+    if (!always && value == config::Format(row, usual)) continue;
     if (const std::string_view why = WhyLeftOut(row); why.empty()) {
       site.simulated.emplace(row.name, value);
     } else {

@@ -68,6 +68,8 @@ struct Disruption {
   Instant repaired = Instant::Never();
   // The slots whose writes kKeys and kRuin may cost.
   cluster::SlotRange slots = {SlotId{0}, SlotId{UINT16_MAX}};
+  bool is_recovery =
+      false;  // with kWarned: the node has given itself the order (Y8 of shard_recovery.h)
 
   bool Touches(SlotId slot) const {
     return slots.first.value <= slot.value && slot.value <= slots.last.value;

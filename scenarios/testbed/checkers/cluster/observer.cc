@@ -138,6 +138,7 @@ void Observer::Hear(NodeNumber node, std::string_view line) {
     commands_.Sent(node, {"CLUSTER", "FAILOVER", "FORCE"});
     MayLackWrites(node);
     disruptions_.back().costs |= cost::kWarned;
+    disruptions_.back().is_recovery = true;
   }
   // A starting node can reply, which ends the allowance, before its view is first seen.
   if (line.starts_with("Leading without a quorum") && seen_[node].view == nullptr &&

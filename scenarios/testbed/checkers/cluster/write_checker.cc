@@ -417,6 +417,10 @@ bool WriteChecker::WasOverruled(WriteId id) const {
     const Instant since = apart.HasAny(order.began) ? sent : sent - settings_.recovery;
     const bool inherited =
         sent < order.began && HeldAt(id, node) >= order.began && Keeps(node, id, order.ended);
+    // Y8 of shard_recovery.h gives up only what no node's files must hold.
+    for (NodeNumber other = 0; order.is_recovery && other < settings_.nodes; ++other) {
+      if (Keeps(other, id, order.began) && stored_.Has(other, id, order.began)) return false;
+    }
     return order.Overlaps(cost::kWarned, since) && members_.Was(node, SlotOf(id), sent) &&
            !inherited;
   };
@@ -476,13 +480,16 @@ std::string_view WriteChecker::WhyLost(WriteId id) const {
     const auto unseen = [&](const Takeover& takeover) { return WasRolledBackUnseen(takeover, id); };
     return std::ranges::any_of(takeovers_, unseen) ? "restored-id" : "";
   }
-  // A read does not wait for the log.
+  // A read waits for the log only under appendfsync always.
   const auto is_unlogged = [&](const Disruption& death) {
     return death.node == StateOf(id).shown_by &&
            death.Overlaps(cost::kDeath, sent, sent + settings_.recovery) &&
            !stored_.Has(StateOf(id).shown_by, id, death.ended);
   };
-  if (write.outcome != Outcome::kAcked && std::ranges::any_of(disruptions_, is_unlogged))
+  const bool reads_wait =
+      settings_.reads_await_log && !AnyAppliesSince(disruptions_, cost::kFiles, Instant::Past());
+  if (write.outcome != Outcome::kAcked && !reads_wait &&
+      std::ranges::any_of(disruptions_, is_unlogged))
     return "unlogged";
   for (const Takeover& takeover : takeovers_) {
     // A restarted primary that is forced to keep its files serves reads before it has a lease.

@@ -47,9 +47,10 @@ class WriteChecker {
  public:
   struct Settings {
     size_t nodes = 0;
-    bool synchronous = false;    // replies wait for the in-sync set
-    Duration recovery;           // from the end of a disruption until the nodes are in step again
-    bool restarts_keep = false;  // a primary that restarts and leads on must have all its writes
+    bool synchronous = false;      // replies wait for the in-sync set
+    Duration recovery;             // from the end of a disruption until the nodes are in step again
+    bool restarts_keep = false;    // a primary that restarts and leads on must have all its writes
+    bool reads_await_log = false;  // appendfsync always
   };
 
   // The references outlive this.

@@ -1,4 +1,4 @@
-// `last_copy_kept`: no unclean election erases the last durable copy of an acknowledged write. A node that has such writes when a
+// `last_copy_kept`: no election erases the last durable copy of an acknowledged write. A node that has such writes when a
 // full sync begins has set files aside by the time when the writes are gone. A lost node that returns after a forced recovery and
 // syncs from a survivor must do so for all its writes, if it keeps files, and whatever the other lost nodes have on their disks.
 
@@ -36,7 +36,7 @@ class LastCopyChecker final : public Checker {
                         std::ranges::includes(context_.observer.HeldWrites(node), copy.only_here);
       context_.Examine(CheckId::kLastCopyKept,
                        kept ? ""
-                            : fmt::format("a full sync after an unclean election has erased {} "
+                            : fmt::format("a full sync after an election has erased {} "
                                           "acknowledged writes that only the files of node{} had",
                                           copy.only_here.size(), node));
       copy.only_here.clear();
@@ -55,7 +55,9 @@ class LastCopyChecker final : public Checker {
     Copy& copy = CopyOf(node);
     const RecoveryTracker::Win* const win = tracker_.LastWinOfShard(node);
     const bool overruled = IsOverruled(node);
-    if (win == nullptr || !(win->unclean || overruled)) return;
+    // 0.7.0 sets nothing aside after a clean election, and a cache gives up the last writes.
+    const bool keeps_tail = context_.has_log && seen.host(node).release() == kThisRelease;
+    if (win == nullptr || !(win->unclean || overruled || keeps_tail)) return;
     const bool keeps_all = context_.has_log || (overruled && KeepsFiles(seen.host(node)));
     copy.only_here = context_.observer.HeldWrites(node);
     std::erase_if(copy.only_here, [&](WriteId id) {

@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <string>
 
+#include "scenarios/testbed/nodes/durability_options.h"
 #include "scenarios/testbed/operations/steps/slot_mover.h"
 
 namespace norn::scenarios::workloads {
@@ -10,6 +11,11 @@ namespace {
 
 // The wait for a member with later data, and an election.
 constexpr Duration kForceAfter = Duration::Seconds(14);
+
+bool RecoversByItself(const Site& site) {
+  const bool by_default = HasRealDefaults(site.settings().options);
+  return site.Option("sync-unclean-recovery", by_default ? "yes" : "no") == "yes";
+}
 
 }  // namespace
 
@@ -87,6 +93,10 @@ void Repairer::Force(size_t node) {
                          !view->self().history.has_data &&
                          std::ranges::count(stage_.ids, view->self().primary.str()) == 0;
   if (state != "may-lack-writes" && !takes_over && !is_orphan) return;
+  // Y8 of shard_recovery.h needs no operator once all nodes are back.
+  const bool is_whole = !site_.scenario().HasReleases() && stage_.fleet == nullptr &&
+                        stage_.stopped.empty() && !stage_.Awaits(cost::kMending | cost::kVote);
+  if (is_whole && RecoversByItself(site_)) return;
   Disruption& disruption = stage_.Begin(node, cost::kOverrules | cost::kWarned | cost::kOutage);
   stage_.Order(caller_, node, {"CLUSTER", "FAILOVER", takes_over ? "TAKEOVER" : "FORCE"});
   disruption.ended = site_.Now();

@@ -13,6 +13,7 @@
 #include "scenarios/testbed/nodes/data_delays.h"
 #include "scenarios/testbed/operations/steps/cloned_node.h"
 #include "scenarios/testbed/operations/steps/crash_loop.h"
+#include "scenarios/testbed/operations/steps/decay.h"
 #include "scenarios/testbed/operations/steps/firewall.h"
 #include "scenarios/testbed/operations/steps/fleet.h"
 #include "scenarios/testbed/operations/steps/forced_recovery.h"
@@ -121,9 +122,8 @@ bool ScriptSteps::IsolateEach(const std::vector<size_t>& nodes, Duration lasts) 
 }
 
 bool ScriptSteps::Dispatch(const ScriptStep& step) {
-  std::vector<size_t> all;
-  for (size_t i = 0; i < site_.nodes(); ++i) all.push_back((step.node + i) % site_.nodes());
-  std::erase_if(all, [this](size_t node) { return !site_.is_present(node); });
+  std::vector<size_t> all = site_.PresentNodes();
+  std::ranges::rotate(all, std::ranges::lower_bound(all, step.node % site_.nodes()));
   switch (step.act) {
     case Act::kKill:
     case Act::kPower:
@@ -144,6 +144,8 @@ bool ScriptSteps::Dispatch(const ScriptStep& step) {
       return SuspendMachine(stage_, wires_, step.node, [&] {
         return Inject({.act = Act::kPause, .node = step.node, .lasts = step.lasts}, std::nullopt);
       });
+    case Act::kDecay:
+      return DecayNetwork(stage_, wires_, step);
     case Act::kClone:
       return CloneNode(stage_, step.node, step.lasts);
     case Act::kWipe:

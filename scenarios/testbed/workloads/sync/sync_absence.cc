@@ -9,9 +9,8 @@
 namespace norn::scenarios::workloads {
 
 // All replicas die in one instant, killed or in silence, and each primary gets a write at once. Every reply must come within a second,
-// and a voter must store the new sets of all shards in a few saves, however many shards there are.
+// or 2.5 s in silence (S10 of sync_keeper.h). A voter must store the new sets of all shards in a few saves, however many shards there are.
 void SyncMassLoss(Site& site) {
-  constexpr Duration kHeldMax = Duration::Seconds(1);
   constexpr uint64_t kDiskOperationsMax = 100;
   const size_t shards = site.settings().layout.shards;
   SyncShard cluster(site);
@@ -44,7 +43,8 @@ void SyncMassLoss(Site& site) {
       "at most {} disk operations",
       shards, silent ? "in silence" : "killed", held.millis(), most);
   site.env().Log(env::LogLevel::kNotice, figures);  // for ci/bench
-  site.Judge(CheckId::kOptionsHold, held <= kHeldMax && most <= kDiskOperationsMax ? "" : figures);
+  const Duration held_max = Duration::Millis(silent ? 2500 : 1000);
+  site.Judge(CheckId::kOptionsHold, held <= held_max && most <= kDiskOperationsMax ? "" : figures);
 }
 
 // The only replica is away for `rounds` minutes under min-sync-replicas 1, while keys expire and a client keeps writing. Its writes
