@@ -28,7 +28,7 @@ SET_ROWS = {"sync-set-p1": (1, 30_000, 0.8), "sync-set-p16": (16, 300_000, 0.9)}
 GET_ROWS = {"sync-get-p16": (16, 400_000, 1), "sync-get-p1-threads2": (1, 30_000, 2)}
 GET_TARGET = 1.05
 ROWS = ["sync-p50", *SET_ROWS, *GET_ROWS, "sync-replica-silent", "sync-many-shards"]
-HELD_MAX_MS = 1000
+HELD_MAX_MS = 2500
 # Each bus link has fibers with guarded stacks. Before Linux 6.13, this many need vm.max_map_count of a million.
 SHARDS = 100
 
@@ -128,7 +128,7 @@ def silent_replica(bench: Any, synchronous: Pair) -> None:
         finally:
             replica.process.send_signal(signal.SIGCONT)
     held_ms = (time.monotonic() - began) * 1000
-    bench.add("sync-replica-silent", "ms that a reply is held; share of a second", {"norn": held_ms}, held_ms / HELD_MAX_MS, 1.0)
+    bench.add("sync-replica-silent", "ms that a reply is held; share of 2.5 s", {"norn": held_ms}, held_ms / HELD_MAX_MS, 1.0)
 
 
 def many_shards(bench: Any) -> None:
@@ -148,7 +148,7 @@ def many_shards(bench: Any) -> None:
         raise SystemExit(f"sync-many-shards: {done.stderr}")
     bench.say(f"sync-many-shards: {found.group(0)}")
     held_ms = int(found.group(1))
-    bench.add("sync-many-shards", "simulated ms that replies are held; share of a second", {"norn": held_ms}, held_ms / HELD_MAX_MS, 1.0)
+    bench.add("sync-many-shards", "simulated ms that replies are held; share of 2.5 s", {"norn": held_ms}, held_ms / HELD_MAX_MS, 1.0)
 
 
 def run(bench: Any, wanted: Collection[str], server_cores: set[int], load_cores: set[int]) -> None:

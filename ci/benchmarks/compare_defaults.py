@@ -9,7 +9,7 @@ from bench_server import Connection  # first: it adds ci/process to the path
 
 from harness import wait_for
 
-OVERRIDDEN = ("save", "maxclients", "repl-diskless-sync-delay", "cluster-node-timeout", "threads")
+OVERRIDDEN = ("save", "appendonly", "maxclients", "repl-diskless-sync-delay", "cluster-node-timeout", "threads")
 ADDRESSES = ("bind", "port", "unixsocket", "dir")
 
 

@@ -58,7 +58,7 @@ class Trial(NamedTuple):
 
 
 def play(trial: Trial, defaults: Defaults, quick: bool) -> dict[str, float]:
-    options = {"target-sync-replicas": "1"} if (trial.kind, trial.replication) == ("norn", "sync") else {}
+    options = {"target-sync-replicas": "1" if trial.replication == "sync" else "0"} if trial.kind == "norn" else {}
     directory = os.path.join(LOGS, "-".join(map(str, trial)))
     done = subprocess.run([*UNSHARE, sys.executable, os.path.join(TRIALS, "compare_trial.py"), defaults.path, trial.fault, trial.replication,
                            str(trial.seed), json.dumps(defaults.flags | options), directory],

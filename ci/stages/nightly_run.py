@@ -232,6 +232,7 @@ def tools(night):
         if len(night.run.skipped) > skips:
             raise Later("this machine cannot run it")
     night.do("tools", [("kubernetes", kubernetes), piece("upgrade"), piece("package"), piece("consumer"),
+                       piece("durability", "--defaults", "--seed", str(int(night.done.commit[:7], 16))),
                        piece("peers", "--conda-forge", *others), ("failover", failover), ("soak", soak), ("memory", memory)],
              SHARES["tools"])
 
@@ -461,7 +462,7 @@ def main():
     docs = {"checks": "linters on every file, real processes with both event loops, the thread sanitizer",
             "plants": "the simulator finds every planted mistake", "properties": f"property tests with {PROPERTY_CASES} cases each",
             "fuzz": "each fuzz target from its saved corpus", "campaign": "every story, seed after seed",
-            "tools": "Kubernetes, an upgrade of real processes, the package, a project that uses norn, other servers, whatif beside real clusters",
+            "tools": "Kubernetes, an upgrade of real processes, faults under default settings, the package, a project that uses norn, other servers, whatif beside real clusters",
             "arm64": "cross-compiled, under qemu: the server, the same hashes as on x86, the unit tests of the engine",
             "sweep": "a fault at every protocol step of every operation",
             "exhaustive": f"every sequence of three faults on one shard, and {RANDOM_SEQUENCES:,} random ones",

@@ -22,6 +22,7 @@ from wire import Wire  # noqa: E402
 UNSHARE = ["unshare", "--user", "--map-root-user", "--net", "--mount", "--pid", "--fork", "--kill-child", "--mount-proc"]
 PORT = 6379
 NETWORK = "10.99.0"
+CLIENT_IP = f"{NETWORK}.254"
 DISK_BYTES = 256 << 20
 REPAIR_S = 5  # long enough for a replica to take over, so that the repair itself loses nothing
 
@@ -37,17 +38,17 @@ def make_bridge() -> None:
     if os.getpid() != 1:
         raise SystemExit("durability: the hosts need namespaces of their own")
     run("mount -t tmpfs none /run")  # `ip netns` keeps its names there
-    run("ip -batch -", f"link add name br0 type bridge\naddr add {NETWORK}.254/24 dev br0\nlink set br0 up\nlink set lo up\n")
+    run("ip -batch -", f"link add name br0 type bridge\naddr add {CLIENT_IP}/24 dev br0\nlink set br0 up\nlink set lo up\n")
 
 
 class Host:
-    def __init__(self, number: int, folder: str, argv: Sequence[str], files_of: Optional["Host"] = None) -> None:
+    def __init__(self, number: int, folder: str, argv: Sequence[str], files_of: Optional["Host"] = None, remounts: bool = True) -> None:
         self.name, self.ip = f"node{number}", f"{NETWORK}.{number}"
         self.disk, self.log = os.path.join(folder, self.name), os.path.join(folder, f"{self.name}.log")
         self.argv = argv
         self.local_socket = f"/run/{self.name}.socket"  # for a client on its machine, which no fault of the network cuts off
-        self._argv = ["ip", "netns", "exec", self.name, *argv, "--bind", self.ip, "--port", str(PORT), "--dir", self.disk,
-                      "--unixsocket", self.local_socket]
+        self._argv = [*argv, "--bind", self.ip, "--port", str(PORT), "--dir", self.disk, "--unixsocket", self.local_socket]
+        self.remounts = remounts  # each start gets mounts of its own, as in a container: norn cannot tell that from a reboot
         os.makedirs(self.disk, exist_ok=True)
         run(f"mount -t tmpfs -o size={DISK_BYTES} none {self.disk}")
         run("ip -batch -", f"netns add {self.name}\nlink add name {self.name} type veth peer name eth0 netns {self.name}\n"
@@ -61,9 +62,10 @@ class Host:
         self.failed_starts = 0
 
     def _spawn(self) -> "subprocess.Popen[bytes]":
+        enter = ["ip", "netns", "exec", self.name] if self.remounts else ["nsenter", f"--net=/run/netns/{self.name}"]
         with open(self.log, "ab") as log:
             self._log_start = log.tell()
-            return subprocess.Popen(self._argv, stdout=log, stderr=subprocess.STDOUT, stdin=subprocess.DEVNULL)
+            return subprocess.Popen([*enter, *self._argv], stdout=log, stderr=subprocess.STDOUT, stdin=subprocess.DEVNULL)
 
     def ask(self, *args: str) -> Any:
         with Wire((self.ip, PORT), 2) as wire:
@@ -138,3 +140,14 @@ class Host:
                     out.write(bytes(1 << 16))
                 except OSError:
                     break
+
+
+def lose_packets(pairs: Sequence[tuple[str, str]], percent: int, hosts: Sequence[Host]) -> None:
+    """Drops that share of the packets between each pair of addresses, at random, and no longer any others. The receiver drops them:
+    a sender's own firewall would tell its TCP, which would then retry without backing off."""
+    both_ways = ", ".join(f"{a} . {b}, {b} . {a}" for a, b in pairs)
+    chance = f"numgen random mod 100 < {percent} " if percent < 100 else ""
+    rule = f"ip saddr . ip daddr {{ {both_ways} }} {chance}drop; " if pairs else ""
+    rules = f"flush ruleset\ntable ip loss {{ chain input {{ type filter hook input priority 0; {rule}}}\n}}\n"
+    for prefix in ("", *(f"ip netns exec {host.name} " for host in hosts)):
+        run(f"{prefix}nft -f -", rules)

@@ -94,9 +94,12 @@ def longest_outage(times_by_shard: Iterable[Sequence[float]], end: float) -> Opt
     return longest
 
 
+NORN_OPTIONS = {"threads": "1", "target-sync-replicas": "0"}  # asynchronous like Valkey, unless a layout says otherwise
+
+
 class Cluster:
     def __init__(self, server: str, layout: Layout, folder: str) -> None:
-        options = {"cluster-enabled": "yes", "protected-mode": "no", **({"threads": "1"} if is_norn(server) else {}), **layout.options()}
+        options = {"cluster-enabled": "yes", "protected-mode": "no", **(NORN_OPTIONS if is_norn(server) else {}), **layout.options()}
         argv = [server] + [word for name, value in options.items() for word in (f"--{name}", value)]
         numbers = iter(range(1, 100))
         self.layout = layout
