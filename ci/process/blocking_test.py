@@ -342,7 +342,7 @@ class ManyThreads(OneThread):
 
 class Replicated(FolderCase):
     def test_a_replica_repeats_what_was_served_and_keeps_nobody_waiting(self):
-        with Server(folder=self.path()) as primary, Server(folder=self.path()) as replica:
+        with Server() as primary, Server() as replica:
             with replica.wire() as wire_of_replica:
                 wire_of_replica.run("REPLICAOF", "127.0.0.1", primary.port)
                 wait_for(lambda: replica.info("replication").get("master_link_status") == "up", "the link is up")

@@ -95,7 +95,7 @@ class Tools(ClusterCase):
         replica.stop()
         target.kill()
         replica = self.again(replica, flags)
-        self.assertEqual(replica.ask("CLUSTER", "FAILOVER", "TAKEOVER"), "OK")
+        self.assertRegex(replica.ask("CLUSTER", "FAILOVER", "TAKEOVER"), "^OK")
         wait_for(lambda: replica.info("replication")["role"] == "master", "the replica leads")
         with replica.wire() as wire:
             wait_for(lambda: wire.run("ASKING") == "OK" and wire.run("GET", key) == b"moved", "it serves the key", 10)

@@ -1,4 +1,4 @@
-"""In a cluster the copy that is furthest along leads, also when a primary restarts from its append-only log."""
+"""In an asynchronous cluster the copy that is furthest along leads, also when a primary restarts from its append-only log."""
 
 import concurrent.futures
 import fcntl
@@ -14,7 +14,7 @@ from cluster import ClusterCase, me
 from harness import HOST, NORN, wait_for
 
 # The primary of two nodes has the majority, so it is replaced only if it gives way.
-FLAGS = {"appendonly": "yes", "shutdown-on-sigterm": "now", "repl-ping-replica-period": "1"}
+FLAGS = {"appendonly": "yes", "target-sync-replicas": "0", "shutdown-on-sigterm": "now", "repl-ping-replica-period": "1"}
 
 
 def last_file(server):

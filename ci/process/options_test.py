@@ -61,7 +61,7 @@ class Promises(unittest.TestCase):
 
 class ConfigSet(unittest.TestCase):
     def test_is_all_or_nothing_when_an_effect_fails(self) -> None:
-        with Server({"enable-protected-configs": "yes"}) as server, server.wire() as wire, socket.socket() as taken:
+        with Server({"enable-protected-configs": "yes", "appendonly": "no"}) as server, server.wire() as wire, socket.socket() as taken:
             taken.bind((HOST, 0))
             taken.listen()
             with open(os.path.join(server.folder, "appendonlydir"), "wb"):
@@ -104,7 +104,7 @@ class ConfigSet(unittest.TestCase):
                     self.assertEqual(wire.run("GET", "k"), b"v")
 
     def test_an_append_only_log_begins_in_the_new_dir(self) -> None:
-        with Server({"enable-protected-configs": "yes"}) as server, server.wire() as wire:
+        with Server({"enable-protected-configs": "yes", "appendonly": "no"}) as server, server.wire() as wire:
             folder = os.path.join(server.folder, "new")
             os.mkdir(folder)
             wire.run("SET", "k", "v")

@@ -254,10 +254,11 @@ class Snapshots(PersistenceCase):
         wait_for(lambda: os.path.exists(self.path("dump.rdb")), "the scheduled save")
 
     def test_restarts_find_the_data_with_any_number_of_threads(self):
-        server = self.start(threads=1)
+        flags = {"appendonly": "no"}
+        server = self.start(flags, threads=1)
         storm(server)
         for threads in (4, 1):
-            server = self.same_after(self.restart, server, threads=threads)
+            server = self.same_after(self.restart, server, flags=flags, threads=threads)
         self.assertRegex(server.log(), r"DB loaded from disk: [\d.]+ seconds, \d+ keys")
 
     def test_shutdown_saves_or_not(self):

@@ -5,7 +5,7 @@ import unittest
 from cluster import ClusterCase, me, nodes_of
 from harness import HOST, wait_for
 
-FLAGS = {"save": "3600 1"}
+FLAGS = {"save": "3600 1", "target-sync-replicas": "0"}
 
 
 class ReplicaReturnsFirst(ClusterCase):

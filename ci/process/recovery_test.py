@@ -128,7 +128,7 @@ class Recovery(ClusterCase):
         self.assertRegex(str(primary.ask("SET", "other", "1")), "^(CLUSTERDOWN|UNCOMMITTED)", primary.log())
         self.follow_lines(recipe("1. Make a survivor the primary", "2. Forget the lost nodes"), {7002: primary.port})
         wait_for(lambda: primary.ask("APPEND", "k", "!") == 5, "it takes writes")
-        self.assertIn("Synchronous replication of this shard has ended", primary.log())
+        wait_for(lambda: "sync_set" not in primary.info("replication"), "the set has ended")
 
     def test_a_primary_with_a_majority_refuses_a_takeover(self):
         primary, _, _ = self.with_witness()
@@ -147,8 +147,7 @@ class Recovery(ClusterCase):
                 with contextlib.suppress(FileNotFoundError):
                     os.remove(f"{server.folder}/{name}")
         shutil.copy(backup, f"{primary.folder}/dump.rdb")
-        primary, replica = self.restart(primary, {"appendonly": "no"}), self.restart(replica)
-        wait_for(lambda: str(primary.ask("CLUSTER", "FAILOVER", "FORCE")).startswith("OK"), "it takes the order")
+        primary, replica = self.restart(primary), self.restart(replica)
         wait_for(lambda: primary.ask("GET", "k") == b"kept" and replica.ask("DBSIZE") == 1, "both have the backup")
 
     def test_a_primary_that_gave_its_slots_away_is_forgotten_at_once(self):
@@ -168,7 +167,7 @@ class Recovery(ClusterCase):
         self.assertEqual((len(nodes_of(stays)), stays.ask("SET", "k", "w")), (1, "OK"))
 
     def test_an_empty_primary_waits_for_a_replica_that_answers(self):
-        flags = {**QUICK, "cluster-replica-no-failover": "yes", "appendonly": "yes"}
+        flags = {**QUICK, "cluster-replica-no-failover": "yes", "appendonly": "yes", "target-sync-replicas": "0"}
         primary, replica = self.pair(flags)
         primary.kill()
         shutil.rmtree(f"{primary.folder}/appendonlydir")
@@ -201,7 +200,7 @@ class Recovery(ClusterCase):
         self.assertEqual(self.start({}, folder=self.path("aside")).ask("GET", "k"), b"kept")
 
     def test_a_replica_that_was_down_saves_aside_what_an_old_snapshot_lacks(self):
-        flags = {**QUICK, "save": "3600 1"}
+        flags = {**QUICK, "save": "3600 1", "target-sync-replicas": "0"}
         primary, replica = self.pair(flags)
         self.assertEqual((primary.ask("SAVE"), primary.ask("SET", "later", "1")), ("OK", "OK"))
         wait_for(lambda: replica.ask("DBSIZE") == 2, "the replica has both keys")

@@ -64,7 +64,9 @@ class MoveCase(ClusterCase):
             server.process.kill()
         for server in servers:
             server.kill()
-        return [self.again(server, self.flags[server.port]) for server in servers]
+        started = [self.again(server, self.flags[server.port]) for server in servers]
+        wait_for(lambda: all(isinstance(server.ask("DBSIZE"), int) for server in started), "they answer reads")
+        return started
 
     def assert_syncs_target_log(self, move):
         """WAITAOF for an earlier write tells whether the log has been synced, which appendfsync no never does by itself."""

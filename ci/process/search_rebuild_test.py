@@ -58,7 +58,7 @@ class StoredGraphs(ReplicationCase):
         self.assertEqual([n for n, reply in zip(seeds, replies) if not reply.endswith(b"d:%d\r\n" % n)], [])
 
     def test_a_restart_with_other_threads_and_a_full_copy_keep_the_links(self):
-        server = self.filled()
+        server = self.filled({"appendonly": "no"})
         server.ask("SAVE")
         server.kill()
         server = self.start({"repl-diskless-sync-delay": "0"}, threads=1)
@@ -85,7 +85,7 @@ class StoredGraphs(ReplicationCase):
         self.assertGreaterEqual(mended, len(changed))
 
     def test_a_damaged_piece_is_skipped(self):
-        server = self.filled()
+        server = self.filled({"appendonly": "no"})
         server.ask("SAVE")
         server.kill()
         with open(self.path("dump.rdb"), "r+b") as file:

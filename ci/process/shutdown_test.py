@@ -355,7 +355,7 @@ class Disk(FolderCase):
 class Cluster(ClusterCase):
     def test_whoever_takes_over_has_all(self):
         # A replica that is declared failed is not awaited, so its pause must stay below the node timeout.
-        servers = [self.node(flags={"appendonly": "yes", "cluster-node-timeout": "15000"}) for _ in range(6)]
+        servers = [self.node(flags={"appendonly": "yes", "cluster-node-timeout": "15000", "target-sync-replicas": "0"}) for _ in range(6)]
         self.create(servers, 1)
         primary = servers[0]
         replica = next(s for s in servers[3:] if me(s).primary == me(primary).id)

@@ -12,7 +12,7 @@ import time
 import unittest
 
 from harness import HOST, NORN, Server, free_port, wait_for
-from wire import ErrorReply, Wire
+from wire import ClosedError, ErrorReply, Wire
 
 
 def first_reply(server: Server, *words: str) -> object:
@@ -190,7 +190,8 @@ class FailingDisk(unittest.TestCase):
                     os.mkdir(path)
                     wire.run("SET", "a", ignore)
                     wait_for(lambda server=replica, value=ignore: server.ask("GET", "a") == value.encode(), "the write")
-                    replica.ask("BGSAVE")
+                    with contextlib.suppress(ClosedError, ConnectionResetError):  # it may exit before it replies
+                        replica.ask("BGSAVE")
                     if ignore == "yes":
                         wait_for(lambda server=replica: "even though it is unable to write to disk" in server.log(), "a warning")
                         self.assertTrue(replica.alive())

@@ -153,7 +153,7 @@ class Advice(StatusCase):
         self.assert_serves(primary, None)
 
     def test_a_primary_waits_for_a_member_that_loads(self):
-        primary, replica, witness = self.filled({**SNAPSHOTS, "cluster-node-timeout": "15000"})
+        primary, replica, witness = self.filled({**SNAPSHOTS, "cluster-node-timeout": "15000", "target-sync-replicas": "0"})
         replica.kill()
         primary.kill()
         # Opening a file waits while another process holds a lease on it.

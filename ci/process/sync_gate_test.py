@@ -81,7 +81,7 @@ class Refusals(GateCase):
         self.assertEqual((primary.ask("SET", "kept", "v"), primary.ask("SET", "brief", "v", "PX", 1500)), ("OK", "OK"))
         replica.kill()
         wait_for(lambda: primary.ask("GET", "brief") != b"v", "the key expires")
-        self.assert_error(primary.ask("GET", "brief"), "CLUSTERDOWN")
+        self.assertIsNone(primary.ask("GET", "brief"))
         time.sleep(0.3)  # rounds of active expiry
         self.assertIn(b"kept", primary.ask("KEYS", "*"))
         self.assertEqual(primary.ask("SCAN", 0, "COUNT", 100000)[0], b"0")

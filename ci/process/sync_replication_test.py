@@ -158,15 +158,15 @@ class SyncReplication(SyncCase):
             self.assertEqual(primary.ask("HKEYS", "h"), [b"kept"])
             self.assertEqual(wire.run("HLEN", "h"), 1)
 
-    def test_a_replica_leaves_an_expired_key_to_its_primary(self):
+    def test_a_replica_hides_an_expired_key_until_its_primary_erases_it(self):
         primary, replica = self.shard()
         self.assertEqual(primary.ask("DEBUG", "SET-ACTIVE-EXPIRE", "0"), "OK")
         primary.ask("SET", "k", "v", "PX", "50")
         with replica.wire() as wire, primary.wire() as asked:
             wire.run("READONLY")
             wait_for(lambda: wire.run("GET", "k") != b"v", "the key expires")
-            self.assertEqual(str(wire.run("GET", "k")), f"ASK {slot_of('k')} {HOST}:{primary.port}")
-            self.assertEqual((asked.run("ASKING"), asked.run("GET", "k"), wire.run("GET", "k")), ("OK", None, None))
+            self.assertEqual((wire.run("GET", "k"), wire.run("DBSIZE"), asked.run("GET", "k")), (None, 1, None))
+            wait_for(lambda: wire.run("DBSIZE") == 0, "the replica erases the key")
 
     def test_reset_ends_the_exemption_of_a_connection(self):
         primary, replica = self.shard({"min-sync-replicas": "1"})

@@ -74,7 +74,7 @@ class Logins(ToolCase):
         bundle = self.new_directory()
         self.tool("--status", at, "--user=ops", "--pass=sesame", "--bundle", bundle)
         self.assertEqual([path for path in Path(bundle).rglob("*") if path.is_file() and b"sesame" in path.read_bytes()], [])
-        self.assertIn(b"ops", self.start({"user": "ops"}).ask("ACL", "USERS"))
+        self.assertIn(b"ops", self.start({"user": "ops", "save": ""}).ask("ACL", "USERS"))
 
     def test_a_unix_socket_as_a_url(self):
         self.start({"unixsocket": self.path("norn@1.sock")})
@@ -254,10 +254,10 @@ class Help(ToolCase):
 
     def test_the_log_states_the_persistence_and_memory_settings(self):
         log = self.start({"save": ""}).log()
-        self.assertIn('Persistence: appendonly no, save "" (no write is saved automatically)', log)
+        self.assertIn('Persistence: appendonly no, save "". A crash loses all keys', log)
         self.assertIn("Memory: maxmemory 0 (no limit), maxmemory-policy noeviction", log)
         log = self.start({"appendonly": "yes", "save": "60 1", "memory-limit": "1gb", "maxmemory": "50%"}).log()
-        self.assertIn('Persistence: appendonly yes, appendfsync everysec, save "60 1"\n', log)
+        self.assertIn('Persistence: appendonly yes, appendfsync everysec, save "60 1". A crash loses no acknowledged write', log)
         self.assertIn("Memory: maxmemory 536870912 (512.0 MiB)", log)
 
 
