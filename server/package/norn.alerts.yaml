@@ -76,9 +76,10 @@ groups:
         labels: {severity: warning}
         annotations: {summary: "The loss of one node, host or zone would stop a shard: see norn-server --status"}
       - alert: NornFilesSetAside
-        expr: norn_cluster_aside_files > 0
+        # Nodes of 0.7.0 have only the second metric.
+        expr: norn_aside_files > 0 or norn_cluster_aside_files > 0
         labels: {severity: warning}
-        annotations: {summary: "{{ $labels.instance }}{{ with $labels.node }} ({{ . }}){{ end }} keeps writes that its shard has lost, in files named *.aside-*"}
+        annotations: {summary: "{{ $labels.instance }}{{ with $labels.node }} ({{ . }}){{ end }} may have the only copy of some writes in files named *.aside-*"}
       - alert: NornDiskStalled
         expr: norn_cluster_disk_stalled == 1
         for: 1m
@@ -110,7 +111,7 @@ groups:
         labels: {severity: critical}
         annotations: {summary: "{{ $labels.instance }}{{ with $labels.node }} ({{ . }}){{ end }} refuses writes: see sync_state in INFO replication"}
       - alert: NornSyncSingleCopy
-        expr: norn_sync_member == 1 and norn_sync_replicas == 0
+        expr: norn_sync_member == 1 and norn_sync_replicas == 0 unless norn_sync_shard_replicas == 0
         for: 1m
         labels: {severity: warning}
         annotations: {summary: "{{ $labels.instance }}{{ with $labels.node }} ({{ . }}){{ end }} has the only copy of its acknowledged writes"}

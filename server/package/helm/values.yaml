@@ -111,7 +111,7 @@ persistence:
   storageClass: ""  # the default one; "-": none
   accessModes: [ReadWriteOnce]
   existingClaim: "" # for standalone
-  # With another value, a shard whose pods all crash at once may wait for an operator.
+  # With another value, a shard whose hosts all lose power can lose its last writes.
   appendfsync: always
 
 # Moves unused values to a temporary volume, so that a pod holds more data than its memory. The volume is no copy of the data.

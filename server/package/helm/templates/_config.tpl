@@ -12,6 +12,7 @@ maxmemory-policy {{ $v.maxmemoryPolicy }}
 shutdown-timeout {{ int $v.shutdownTimeout }}
 save ""
 {{- if $v.persistence.enabled }}
+{{- /* Without save points, the AOF is off by default. */}}
 appendonly yes
 appendfsync {{ $v.persistence.appendfsync }}
 {{- end }}
