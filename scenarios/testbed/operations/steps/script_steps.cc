@@ -123,7 +123,7 @@ bool ScriptSteps::IsolateEach(const std::vector<size_t>& nodes, Duration lasts) 
 
 bool ScriptSteps::Dispatch(const ScriptStep& step) {
   std::vector<size_t> all = site_.PresentNodes();
-  std::ranges::rotate(all, std::ranges::lower_bound(all, step.node % site_.nodes()));
+  std::rotate(all.begin(), std::ranges::lower_bound(all, step.node % site_.nodes()), all.end());
   switch (step.act) {
     case Act::kKill:
     case Act::kPower:
