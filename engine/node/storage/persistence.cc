@@ -158,7 +158,7 @@ absl::Status Persistence::Load() {
         "The server has run with appendonly no since the append-only log was written: writes of "
         "that time are missing.");
   }
-  if (!options().appendonly && !from_log && files.log_has_writes && !files.manifest.ended) {
+  if (!options().appendonly && !from_log && !files.manifest.empty() && !files.manifest.ended) {
     context_.logger().Warning(
         "The append-only log in {} is not loaded, because appendonly is off. It may have writes "
         "that this server lacks.",

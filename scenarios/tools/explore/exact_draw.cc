@@ -104,6 +104,8 @@ class ExactDrawer {
           std::ranges::count(scenario_.node.options, guarantee.needed_option, &OptionChoice::name) >
               0;
       if (!has_option || scenario_.cluster.shards.low < guarantee.shards_min) continue;
+      // The engine of 0.7.0 replaces a busy primary.
+      if (scenario_.HasReleases() && guarantee.steps.starts_with("block-executor")) continue;
       total += guarantee.weight;
       if (prng_.Between(1, total) <= guarantee.weight) drawn = &guarantee;
     }

@@ -42,6 +42,8 @@ constexpr Duration kJoinsBusWithin = Duration::Millis(100);
 constexpr Duration kStuckReplacedWithin = Duration::Millis(2500);
 // After a blip, the nodes connect again. Each attempt follows the last by a tenth of a second.
 constexpr Duration kReconnectsWithin = Duration::Millis(300);
+// S10 of sync_keeper.h
+constexpr Duration kLastReplicaLeavesWithin = Duration::Millis(2500);
 
 bool IsCrash(const ScriptStep& step) { return step.act == Act::kKill || step.act == Act::kPower; }
 bool IsStall(const ScriptStep& step) {
@@ -150,9 +152,11 @@ class ExactSteps {
     }
     // A silent host is noticed only by timeouts: that of a client, and for a primary that of the cluster.
     bounds.silences_host = step.act == Act::kPower;
-    if (bounds.silences_host) {
-      bounds.delay_max = bounds.delay_max + kExactReplyTimeout +
-                         (is_primary ? site_.settings().node_timeout : Duration());
+    if (bounds.silences_host && !is_primary) {
+      bounds.delay_max = kLastReplicaLeavesWithin + kExactReplyTimeout;
+      bounds.may_refuse = true;  // a held write outlasts its client's timeout
+    } else if (bounds.silences_host) {
+      bounds.delay_max = bounds.delay_max + kExactReplyTimeout + site_.settings().node_timeout;
     }
     if (IsStall(step)) BoundStall(step, bounds);
     return bounds;
