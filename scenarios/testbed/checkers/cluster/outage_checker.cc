@@ -21,8 +21,8 @@ constexpr std::array<std::string_view, 5> kOfService = {"CLUSTERDOWN", "READONLY
 
 double Seconds(int64_t ns) { return static_cast<double>(ns) / 1e9; }
 
-// guarantees.md: a silent member is removed from the in-sync set within this.
-constexpr Duration kRemovalWithin = Duration::Seconds(1);
+// limits.md: a silent member is removed from the in-sync set within this, even if it is the last.
+constexpr Duration kRemovalWithin = Duration::Millis(2500);
 // guarantees.md: a killed primary whose host is up is replaced within this, whatever the node timeout is.
 constexpr Duration kKillNoticedWithin = Duration::Seconds(1);
 

@@ -217,7 +217,7 @@ TEST(OutageOfClients, ALoneReplicaStopsOnlyItsShardAndOnlyWithSynchronousReplica
   EXPECT_EQ(OutagesOfAShard(false).Did(1, kAbsent).Until(), kNoOutage);
   EXPECT_EQ(OutagesOfAShard(false).Did(1, kAbsent).Did(1, kAbsent, 21).Until(), kNoOutage);
   EXPECT_EQ(OutagesOfAShard(true).Did(2, kAbsent).Until(), kNoOutage);
-  EXPECT_EQ(OutagesOfAShard(true).Did(1, kAbsent).Until(), 11);
+  EXPECT_EQ(OutagesOfAShard(true).Did(1, kAbsent).Until(), 12);
 }
 
 TEST(OutageOfClients, DisruptionsThatMeetCountUntilTheyAreOver) {
