@@ -77,6 +77,12 @@ class Sentinels(ReplicationCase):
         """Ordered again where a sentinel refuses or gives up, since it has not heard for long that the replica is well."""
         sentinel = self.sentinels[0]
 
+        def sees_replica(other):
+            (words,) = other.ask("SENTINEL", "REPLICAS", NAME)
+            return dict(zip(words[::2], words[1::2]))[b"role-reported"] == b"slave"
+        # A sentinel that has seen it as a primary since its restart would demote it again at once.
+        wait_for(lambda: all(map(sees_replica, self.sentinels)), "every sentinel has seen it as a replica", 60)
+
         def done():
             master = self.master(sentinel)
             if master[b"port"] == b"%d" % server.port:
