@@ -1,5 +1,4 @@
 #include "engine/exec/admit/redirect.h"
-#include "engine/config/durability.h"
 
 #include <fmt/format.h>
 
@@ -14,10 +13,10 @@
 #include "engine/command/errors.h"
 #include "engine/command/exec_conditions.h"
 #include "engine/command/table.h"
+#include "engine/config/durability.h"
 #include "engine/exec/admit/data_use.h"
 #include "engine/exec/admit/gates.h"
 #include "engine/exec/admit/script_flags.h"
-#include "engine/families/hashes/expired_fields.h"
 #include "engine/families/linked_keys.h"
 #include "engine/families/reach.h"
 

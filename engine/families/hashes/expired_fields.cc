@@ -1,6 +1,5 @@
 #include "engine/families/hashes/expired_fields.h"
 
-#include <algorithm>
 #include <optional>
 #include <vector>
 
@@ -62,17 +61,6 @@ void EraseAllExpiredFields(CommandContext& c, const Key& key) {
     if (IsFieldDue(field, c.moment.now_ms)) names.push_back(field.name.ToString());
   });
   EraseExpiredFields(c, key, std::vector<std::string_view>(names.begin(), names.end()));
-}
-
-bool ReadsExpiredField(const CommandSpec& spec, std::span<const std::string_view> args,
-                       const Entry& entry, int64_t now_ms) {
-  const std::optional<HashReader> hash = spec.group == "hash" ? TimedHashOf(entry) : std::nullopt;
-  if (!hash) return false;
-  bool due = std::ranges::any_of(
-      args.subspan(2), [&](std::string_view name) { return IsFieldDue(hash->Find(name), now_ms); });
-  const bool lists_all = args.size() == 2 && spec.Has(kPausesInKey);  // HGETALL, HKEYS, HVALS
-  if (lists_all) hash->ForEach([&](const HashField& field) { due |= IsFieldDue(field, now_ms); });
-  return due;
 }
 
 }  // namespace norn

@@ -1,9 +1,8 @@
 #pragma once
 // Erases the expired hash fields that a command meets (engine/families/expiry_rule.h). The reply then waits until that is committed.
 //
-// All require the token of the key's shard. The Erase functions do nothing unless ErasesExpired.
+// Both require the token of the key's shard, and do nothing unless ErasesExpired.
 
-#include <cstdint>
 #include <span>
 #include <string>
 #include <string_view>
@@ -17,9 +16,5 @@ namespace norn {
 void EraseExpiredFields(CommandContext& c, const Key& key, std::span<const std::string_view> names);
 // Erases all expired fields. Takes as long as reading the whole hash.
 void EraseAllExpiredFields(CommandContext& c, const Key& key);
-
-// Tells whether a read of this entry names an expired field, or lists all fields and finds one.
-bool ReadsExpiredField(const CommandSpec& spec, std::span<const std::string_view> args,
-                       const Entry& entry, int64_t now_ms);
 
 }  // namespace norn
