@@ -8,7 +8,6 @@ from typing import Any, Callable, Optional
 from durability_hosts import NETWORK, PORT, Host, make_bridge, run
 from durability_load import Ledger, bit_offset
 from durability_run import Cluster, state_of
-from harness import wait_for
 from wire import ErrorReply, Wire, WireError
 
 CLUSTER = ["--cluster-enabled", "yes"]
@@ -26,14 +25,8 @@ class Stuck(Exception):
 
 
 def wait(what: str, condition: Callable[[], object], limit_s: float = HEAL_S) -> None:
-    def holds() -> object:
-        time.sleep(0.2)
-        try:
-            return condition()
-        except (OSError, WireError):
-            return False
     try:
-        wait_for(holds, what, limit_s)
+        Cluster.wait(what, condition, limit_s)
     except AssertionError as error:
         raise Stuck(str(error)) from None
 

@@ -62,14 +62,14 @@ class Cluster:
         self.heal()
 
     @staticmethod
-    def wait(what: str, condition: Callable[[], bool]) -> None:
-        def holds() -> bool:
+    def wait(what: str, condition: Callable[[], object], limit_s: float = HEAL_S) -> None:
+        def holds() -> object:
             time.sleep(0.1)
             try:
                 return condition()
             except (OSError, WireError):
                 return False
-        wait_for(holds, what, HEAL_S)
+        wait_for(holds, what, limit_s)
 
     @staticmethod
     def view(host: Host) -> list[Any]:
