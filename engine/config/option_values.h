@@ -32,6 +32,7 @@ enum class SyslogFacility : uint8_t {
 };
 enum class Verbosity : uint8_t { kDebug, kVerbose, kNotice, kWarning, kNothing };
 enum class Supervised : uint8_t { kNo, kAuto, kSystemd, kUpstart };
+enum class SplitCommands : uint8_t { kNo, kYes, kAuto };
 enum class EventLoopKind : uint8_t { kAuto, kEpoll, kIoUring };
 enum class AppendSync : uint8_t { kNo, kAlways, kEverySecond };
 enum class DisklessLoad : uint8_t { kDisabled, kOnEmptyDb, kSwapDb, kFlushBeforeLoad };

@@ -42,13 +42,14 @@ struct Options : DataOptions, ArchiveOptions {
   bool endpoint_tls = false;
   int64_t endpoint_timeout = 0;  // ms; 0: by cluster-node-timeout
   bool endpoint_strict_order = false;
-  bool endpoint_split_commands = false;
+  SplitCommands endpoint_split_commands{};
   SingleShardMode cluster_single_shard_mode{};
   std::string endpoint_announce_host;
   int64_t endpoint_announce_port = 0;
   int64_t endpoint_announce_read_port = 0;
   int64_t metrics_port = 0;
   std::vector<std::string> metrics_bind;
+  bool metrics_user_names = false;
   std::vector<std::string> rdma_bind;
   int64_t rdma_port = 0;
   int64_t rdma_rx_size = 0;

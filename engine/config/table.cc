@@ -114,6 +114,10 @@ constexpr EnumName kSupervisors[] = {Name("upstart", Supervised::kUpstart),
                                      Name("systemd", Supervised::kSystemd),
                                      Name("auto", Supervised::kAuto), Name("no", Supervised::kNo)};
 
+constexpr EnumName kSplitCommands[] = {Name("auto", SplitCommands::kAuto),
+                                       Name("yes", SplitCommands::kYes),
+                                       Name("no", SplitCommands::kNo)};
+
 constexpr EnumName kEventLoops[] = {Name("auto", EventLoopKind::kAuto),
                                     Name("epoll", EventLoopKind::kEpoll),
                                     Name("io_uring", EventLoopKind::kIoUring)};
@@ -233,12 +237,13 @@ constexpr Row kTable[] = {
     {"endpoint-tls", "", kMutable, Bool(&O::endpoint_tls, false), E::kListeners, G::kNetwork, "Speak TLS on endpoint-port and endpoint-read-port."},
     {"endpoint-timeout", "", kMutable, Int(&O::endpoint_timeout, 0, 0, kIntMax), E::kNone, G::kNetwork, "Milliseconds that an endpoint waits for a node to serve a command, or for a silent node; 0: 35000, or twice cluster-node-timeout and 5 seconds if that is set."},
     {"endpoint-strict-order", "", kMutable, Bool(&O::endpoint_strict_order, false), E::kNone, G::kNetwork, "Make the commands of a pipeline take effect in their order across shards too, at the price of a round trip between shards."},
-    {"endpoint-split-commands", "", kMutable, Bool(&O::endpoint_split_commands, true), E::kNone, G::kNetwork, "Split MGET, MSET, DEL and their kin over slots at an endpoint, which is not atomic; no: they get CROSSSLOT."},
+    {"endpoint-split-commands", "", kMutable, Enum<&O::endpoint_split_commands>(kSplitCommands, SplitCommands::kAuto), E::kNone, G::kNetwork, "Split MGET, MSET, DEL and their kin over slots at an endpoint, which is not atomic; no: they get CROSSSLOT."},
     {"endpoint-announce-host", "", kMutable, Unset(&O::endpoint_announce_host, CheckHostname), E::kNone, G::kNetwork, "Name or IPv4 address that an endpoint tells cluster clients; empty: the address at which it was reached."},
     {"endpoint-announce-port", "", kMutable, Int(&O::endpoint_announce_port, 0, 0, kPort), E::kNone, G::kNetwork, "Port that endpoint-port tells cluster clients; 0: the real one."},
     {"endpoint-announce-read-port", "", kMutable, Int(&O::endpoint_announce_read_port, 0, 0, kPort), E::kNone, G::kNetwork, "Port that endpoint-read-port tells cluster clients; 0: the real one."},
     {"metrics-port", "", kMutable, Int(&O::metrics_port, 0, 0, kPort), E::kMetrics, G::kNetwork, "TCP port that serves metrics to Prometheus (/metrics) and probes (/health, /ready, /in-step) over HTTP, and its remote write and read (/api/v1/write, /api/v1/read); 0: none."},
     {"metrics-bind", "", kMulti, Special(kAddressListForm<&O::metrics_bind>, "127.0.0.1 -::1"), E::kMetrics, G::kNetwork, "Addresses that metrics-port listens on. Metrics need no password; remote write and read need a user, and an address that bind lists too."},
+    {"metrics-user-names", "", kMutable, Bool(&O::metrics_user_names, false), E::kNone, G::kNetwork, "Show each user's figures at /metrics, which needs no login, under the user's name."},
     {"rdma-bind", "", kMulti | kUnused, Special(kAddressListForm<&O::rdma_bind>, ""), E::kNone, G::kNetwork, "Addresses to listen on over RDMA."},
     {"rdma-port", "", kUnused, Int(&O::rdma_port, 0, 0, kPort), E::kNone, G::kNetwork, "RDMA port; 0: none."},
     {"rdma-rx-size", "", kFixed | kUnused, Int(&O::rdma_rx_size, kMb, 64 * kKb, 16 * kMb), E::kNone, G::kNetwork, "Bytes of an RDMA connection's receive buffer."},

@@ -80,7 +80,8 @@ Claim WholeHook::Claims(Request& request) {
   const config::Options& options = request.hub().state().options();
   switch (ReachOf(request.spec())) {
     case Reach::kSplit:
-      if (!options.endpoint_split_commands || !config::HasSlotRules(options)) return Claim::kNone;
+      if (options.endpoint_split_commands == config::SplitCommands::kNo) return Claim::kNone;
+      if (!config::HasSlotRules(options)) return Claim::kNone;
       return HasWholeItems(request.spec(), request.args()) ? Claim::kSplit : Claim::kAlone;
     case Reach::kPrimary:
       return Claim::kAtPrimary;
