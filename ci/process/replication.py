@@ -48,9 +48,9 @@ class ReplicationCase(FolderCase):
         self.addCleanup(link.close)
         return link
 
-    def attach(self, replica, port):
+    def attach(self, replica, port, limit_s=30):
         self.assertEqual(replica.ask("REPLICAOF", HOST, port), "OK")
-        wait_for(lambda: linked(replica), "the replica's link is up")
+        wait_for(lambda: linked(replica), "the replica's link is up", limit_s)
         # The primary sends its stream only after the first acknowledgement.
         if primary := self.served.get(port):
             wait_for(lambda: re.search("state=online|NOAUTH", str(primary.ask("INFO", "replication"))), "the primary sends its stream")

@@ -161,7 +161,7 @@ class OneNode(ReplicationCase):
     def test_a_load_moves_values_as_the_memory_limit_requires(self) -> None:
         flags = {**tier_flags(self), "maxmemory": str(MEMORY_LIMIT - MIB)}
         replica = self.serve(flags, threads=16)
-        self.attach(replica, self.filled(25_000).port)
+        self.attach(replica, self.filled(25_000).port, limit_s=180)  # 100 MB pass through both tiers
         self.assertTrue(holds(replica, 25_000))
 
     def test_the_replay_of_an_aof_moves_values_as_the_memory_limit_requires(self) -> None:

@@ -229,7 +229,7 @@ PERSIST {t}b
 {as:2} raw ""
 {as:2} raw ""
 PERSIST {t}b
-PEXPIRE {t}b 1
+PEXPIRE {t}b 500
 {as:2} raw ""
 {as:2} raw ""
 {as:2} raw ""
