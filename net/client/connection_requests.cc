@@ -75,12 +75,10 @@ bool Connection::ServeRest(WorkArea& area, bool alive) {
   return alive;
 }
 
-// A request of an endpoint's client, or one that waits for a commit, usually parks. It then needs a
-// fiber of its own anyway.
+// A request of an endpoint's client usually parks. It then needs a fiber of its own anyway.
 bool Connection::SuitsBatches() const {
   return !was_long_ && CanGiveUpFiber() && client_.extension == nullptr &&
-         !session().endpoint.forwarded && session().replica == nullptr &&
-         !state().waits_for_commits() && !AsksForCommits();
+         !session().endpoint.forwarded && session().replica == nullptr;
 }
 
 bool Connection::MayJoinBatch() const {
