@@ -101,6 +101,7 @@ inline constexpr auto kPlants = std::to_array<PlantRow>({
     {"sync-impatient", "the furthest node takes over without an absent member of the set"},
     {"tail-erased", "a full sync after a clean election erases acknowledged writes"},
     {"unsynced-read", "under appendfsync always, a read does not wait for the log"},
+    {"start-older-file", "a start loads the snapshot that lay beside the log, and not the log"},
     {"kill-unnoticed", "refused connections do not show that a process is gone; only silence does"},
     {"promise-by-own-timeout", "a voter promises by its own timeout, not by the lease's length"},
     {"lease-grows-with-timeout", "earlier grants count for longer when the node timeout is raised"},

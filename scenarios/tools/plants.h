@@ -92,6 +92,7 @@ inline constexpr std::array<PlantStory, kPlants.size()> kPlantStories = {{
     {"sync-impatient", "scenarios/sync/sync_unproven.toml", "loss_model"},
     {"tail-erased", "scenarios/cluster/lost_tail.toml", "last_copy_kept"},
     {"unsynced-read", "scenarios/cluster/synced_reads.toml", "loss_model"},
+    {"start-older-file", "scenarios/cluster/newer_file.toml", "loss_model"},
     {"B63", "scenarios/durability/aof_tail.toml", "durable_prefix or start_or_reason"},
     {"B64", "scenarios/durability/aof_tail.toml", "durable_prefix or start_or_reason"},
     {"B68", "scenarios/cluster/old_nodes.toml", "form"},

@@ -179,7 +179,7 @@ void LogController::NoteFoundSnapshot(const persist::SnapshotMark& snapshot,
   snapshots_beside_ = std::move(named);
   std::erase_if(snapshots_beside_,
                 [&](const auto& other) { return other.path_hash == snapshot.path_hash; });
-  snapshots_beside_.push_back(snapshot);
+  if (snapshot.exists() || !options().save.empty()) snapshots_beside_.push_back(snapshot);  // N5
   log_->SetSnapshots(snapshots_beside_, persist::AofLog::Ending::kNone).IgnoreError();
 }
 

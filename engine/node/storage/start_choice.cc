@@ -47,7 +47,10 @@ StartChoice ChooseFileToLoad(const FoundFiles& files, const config::Options& opt
   }
   if (manifest.is_superseded || !files.log_has_writes) return {};
   if (manifest.ended) return {.sets_other_aside = is_set || names_snapshots};
-  if (is_set) return {.loads_log = true, .sets_other_aside = names_snapshots};  // N3
+  if (is_set) {                                                            // N3
+    const bool had_none = options.save.empty() && files.log_is_from_norn;  // N5
+    return {.loads_log = true, .sets_other_aside = names_snapshots || had_none};
+  }
   // norn 0.7.0 ends a log that it runs without. Valkey leaves it as it is.
   return {.loads_log = !names_snapshots && files.log_is_from_norn, .sets_other_aside = true};
 }

@@ -8,6 +8,7 @@
 //   N2  The file that is not loaded is set aside before anything overwrites it, unless the other is known to have all its writes.
 //   N3  A server with `appendonly yes` loads a log that has not ended and has writes, whatever snapshot lies beside it.
 //   N4  A server with neither save points nor a log loads no log.
+//   N5  A manifest also names the absence of a snapshot, except without save points. It is then the same text as Valkey's.
 
 #include <absl/status/statusor.h>
 

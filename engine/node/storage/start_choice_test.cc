@@ -64,6 +64,16 @@ TEST(StartChoice, ARestoredSnapshotIsLoadedUnlessTheLogIsAskedFor) {
   EXPECT_EQ(ChooseFileToLoad(files, WithAppendOnly(true)), kSnapshot);
 }
 
+TEST(StartChoice, WithoutSavePointsARestoredSnapshotIsSetAsideThoughNoneIsNamed) {
+  config::Options options = WithAppendOnly(true);
+  options.save.clear();
+  FoundFiles files = LogBeside(kRestored, {});
+  EXPECT_EQ(ChooseFileToLoad(files, options), kLogAndSnapshotAside);
+
+  files.log_is_from_norn = false;
+  EXPECT_EQ(ChooseFileToLoad(files, options), kLog);
+}
+
 TEST(StartChoice, ASnapshotThatWasSavedWithoutTheLogReplacesIt) {
   FoundFiles files = LogBeside(kNext, {kOwn});
   files.manifest.ended = true;
