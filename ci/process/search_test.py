@@ -10,7 +10,7 @@ import subprocess
 import unittest
 
 import redis
-from harness import HOST, ServerCase, wait_for
+from harness import HOST, NORN, ServerCase, wait_for
 from node_client_test import NODE, install_client
 from redis.commands.search import reducers
 from redis.commands.search.aggregation import AggregateRequest
@@ -334,6 +334,10 @@ class SearchAcrossLives(ReplicationCase):
         with open(os.path.join(server.folder, "dump.rdb"), "r+b") as file:
             file.seek(-9, os.SEEK_END)
             file.write(module_section("Vk-Search", items) + b"\xff" + bytes(8))
+        target = self.serve()
+        restore = subprocess.run([NORN, "--restore", f"{HOST}:{target.port}", file.name], capture_output=True, text=True, timeout=60, check=True)
+        self.assertIn("Vk-Search", restore.stdout, "a warning for the index that is not understood")
+        wait_for(lambda: ask(target, "FT.SEARCH idx @t:{A} NOCONTENT") == [1, b"d:1"], "--restore has created the other index")
         server = self.serve(name="valkey")
         self.assertEqual(ask(server, "FT._LIST"), [b"idx"])
         found = server.ask("FT.SEARCH", "idx", "@t:{A} -@t:{B} @n:[5]=>[KNN 1 @v $q AS d]", "PARAMS", 2, "q", bytes(8), "RETURN", 1, "d")

@@ -18,6 +18,7 @@
 #include "engine/persist/file_source.h"
 #include "engine/persist/rdb_format.h"
 #include "engine/persist/value_codec.h"
+#include "engine/search/valkey_section.h"
 #include "engine/structs/timed_listpack.h"
 #include "engine/types/table_object.h"
 
@@ -126,13 +127,7 @@ class ShardReader final : public persist::RdbVisitor {
     if (key != kIndexRecordName) return absl::OkStatus();
     absl::StatusOr<IndexService::Command> command = ParseIndexRecord(value);
     if (!command.ok()) return absl::DataLossError(command.status().message());
-    const std::set<uint32_t>& dbs = read_.selection.dbs;
-    if (!dbs.empty() && !dbs.contains(command->db.value)) return absl::OkStatus();
-    const bool known = std::ranges::any_of(found_.indexes, [&](const IndexService::Command& other) {
-      return other.db == command->db && other.args[0] == command->args[0] &&
-             other.args[1] == command->args[1];
-    });
-    if (!known && command->args[0] != "FT._DEFINE") found_.indexes.push_back(*std::move(command));
+    AddIndex(*std::move(command));
     return absl::OkStatus();
   }
 
@@ -159,12 +154,35 @@ class ShardReader final : public persist::RdbVisitor {
     return absl::OkStatus();
   }
 
+  void OnModuleNumber(std::string_view module, uint64_t number) override {
+    if (search::ValkeySection::IsOf(module)) valkey_.AddNumber(number);
+  }
+
+  void OnModuleString(std::string_view module, std::string_view bytes) override {
+    if (search::ValkeySection::IsOf(module)) valkey_.AddString(bytes);
+  }
+
   absl::Status OnModuleAux(std::string_view module) override {
-    found_.skipped_modules.emplace(module);
+    const search::ValkeySection section = std::exchange(valkey_, {});
+    for (search::ValkeySection::Schema schema : section.schemas()) {
+      schema.args.insert(schema.args.begin(), "FT.CREATE");
+      AddIndex({DbIndex{schema.db}, std::move(schema.args)});
+    }
+    if (!section.complete()) found_.skipped_modules.emplace(module);
     return absl::OkStatus();
   }
 
  private:
+  void AddIndex(IndexService::Command command) {
+    const std::set<uint32_t>& dbs = read_.selection.dbs;
+    if (!dbs.empty() && !dbs.contains(command.db.value)) return;
+    const bool known = std::ranges::any_of(found_.indexes, [&](const IndexService::Command& other) {
+      return other.db == command.db && other.args[0] == command.args[0] &&
+             other.args[1] == command.args[1];
+    });
+    if (!known && command.args[0] != "FT._DEFINE") found_.indexes.push_back(std::move(command));
+  }
+
   absl::Status Select(const persist::RdbEntry& entry, const DetachedValue& value, SlotId slot,
                       uint64_t end) {
     ++found_.selected_keys;
@@ -209,7 +227,8 @@ class ShardReader final : public persist::RdbVisitor {
   SlotSet slots_;
   Definitions& found_;
   ByteBuffer payload_;
-  std::string note_;  // of the next entry
+  std::string note_;              // of the next entry
+  search::ValkeySection valkey_;  // empty in the section of another module
   uint64_t keys_ = 0;
 };
 
