@@ -35,6 +35,7 @@ class MeteringTest(FolderCase):
         server.ask("CONFIG", "RESETSTAT")
         self.assertEqual(usage(server, name), {"units": 21, "commands": 3, "delayed-ms": 0, "rate": 0})
         self.assertEqual(server.info("usage")["user0"], 'name=a%2Cb%3D"c",units=21,commands=3,delayed_ms=0')
+        server.ask("CONFIG", "SET", "metrics-user-names", "yes")
         with urllib.request.urlopen(f"http://{HOST}:{port}/metrics", timeout=20) as page:
             self.assertIn(r'norn_user_commands_total{user="a,b=\"c\""} 3', page.read().decode())
 

@@ -359,29 +359,46 @@ void AddWaitingClients(const NodeStats& stats, Exposition& out) {
   }
 }
 
+// The port asks for no password, and a script's error may begin with a key or a value in place of a code.
 void AddErrors(const InfoFacts& facts, Exposition& out) {
-  out.Family("norn_errors", kCounter, "Error replies by their first word.");
+  out.Family("norn_errors", kCounter,
+             "Error replies by their first word, or `other` if that is not in capitals.");
+  uint64_t others = 0;
   for (const auto& [code, count] : facts.stats.totals.errors) {
-    out.Sample(static_cast<double>(count), {{"code", code}});
+    if (code.find_first_not_of("ABCDEFGHIJKLMNOPQRSTUVWXYZ_") == code.npos) {
+      out.Sample(static_cast<double>(count), {{"code", code}});
+    } else {
+      others += count;
+    }
   }
+  if (others != 0) out.Sample(static_cast<double>(others), {{"code", "other"}});
 }
 
-void AddUsage(const NodeStats& stats, Exposition& out) {
+// The port asks for no password, so without metrics-user-names all users are one sample without a label.
+void AddUsage(const InfoFacts& facts, Exposition& out) {
+  using meter::Usage;
+  const auto add = [&](const meter::UsageByUser& users, double (*value)(const Usage&)) {
+    Usage sum;
+    for (const auto& [user, usage] : users) {
+      sum.Add(usage);
+      if (facts.options.metrics_user_names) out.Sample(value(usage), {{"user", user}});
+    }
+    if (!facts.options.metrics_user_names) out.Sample(value(sum));
+  };
+  const auto units = [](const Usage& usage) { return usage.units(); };
+  const NodeStats& stats = facts.stats;
   out.Family("norn_node_user_units", kCounter,
              "Units that a user has consumed on this node since its start.");
-  for (const auto& [user, usage] : stats.usage) out.Sample(usage.units(), {{"user", user}});
+  add(stats.usage, units);
   if (!stats.usage_sums) return;
   out.Family("norn_user_units", kCounter, "Units that a user has consumed in the whole cluster.");
-  for (const auto& [user, usage] : *stats.usage_sums) out.Sample(usage.units(), {{"user", user}});
+  add(*stats.usage_sums, units);
   out.Family("norn_user_commands", kCounter, "Commands of a user in the whole cluster.");
-  for (const auto& [user, usage] : *stats.usage_sums) {
-    out.Sample(static_cast<double>(usage.commands), {{"user", user}});
-  }
+  add(*stats.usage_sums, [](const Usage& usage) { return static_cast<double>(usage.commands); });
   out.Family("norn_user_delayed_seconds", kCounter,
              "Time in which a user's rate held clients back, summed over the cluster's threads.");
-  for (const auto& [user, usage] : *stats.usage_sums) {
-    out.Sample(static_cast<double>(usage.delayed_us) / 1e6, {{"user", user}});
-  }
+  add(*stats.usage_sums,
+      [](const Usage& usage) { return static_cast<double>(usage.delayed_us) / 1e6; });
 }
 
 // By rank: the port asks for no password, and names of keys may be secrets. The first rank is always there.
@@ -506,7 +523,7 @@ std::string NodeMetrics(const InfoFacts& facts, std::string_view more_info, Metr
   AddReplicas(nodes, out);
   AddWaitingClients(facts.stats, out);
   AddErrors(facts, out);
-  AddUsage(facts.stats, out);
+  AddUsage(facts, out);
   AddHotKeys(facts.stats.hot_keys, out);
   AddCommands(facts, out);
   return out.Take();

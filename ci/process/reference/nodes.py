@@ -67,7 +67,8 @@ def add_sentinel(reports: Reports) -> None:
 def add_elastic_cluster(reports: Reports, folder: str) -> None:
     """A proxy, and a synchronous shard of a primary, a replica and a witness. They have seeds, a cluster secret and a controller."""
     metrics_port = free_port()
-    flags = {"elastic-shards": "1..1", "elastic-replicas": "1", "target-sync-replicas": "1", "save": "", "metrics-port": str(metrics_port)}
+    flags = {"elastic-shards": "1..1", "elastic-replicas": "1", "target-sync-replicas": "1", "save": "", "metrics-port": str(metrics_port),
+             "metrics-user-names": "yes"}
     with Parent(folder, flags) as parent:
         reports.add_fields("elastic", parent.await_rest(1))
         parent.ask("ACL", "USAGE")  # a cluster exports the users' totals only once they were asked for
