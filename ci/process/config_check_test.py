@@ -56,9 +56,9 @@ class Configurations(CheckCase):
         self.write("norn.conf", "unixsocket missing/s\nbind 127.0.0.1,127.0.0.2\n" + "\n" * 7 + "hz many\n")
         said = self.tool("--check", "norn.conf", code=1)
         self.assertEqual([line.split(": ")[0] for line in said.splitlines()[:-1]], ["norn.conf:1", "norn.conf:2", "norn.conf:10"])
-        self.write("norn.conf", "unixsocket s\nbind * -::* ::1 -wrong\n")
+        self.write("norn.conf", "unixsocket s\nbind * -::* ::1 localhost -wr..ong\n")
         self.tool("--check", "norn.conf", code=0)
-        for words in (("--bind", "-wrong"), ("--unixsocket", "s" * 200), ("--unixsocket", ".")):
+        for words in (("--bind", "-wr..ong"), ("--unixsocket", "s" * 200), ("--unixsocket", ".")):
             self.tool("--check", "norn.conf", *words, code=1)
         self.assertEqual(os.listdir(self.folder), ["norn.conf"])
 

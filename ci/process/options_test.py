@@ -67,7 +67,7 @@ class ConfigSet(unittest.TestCase):
             with open(os.path.join(server.folder, "appendonlydir"), "wb"):
                 pass
             for pairs in (("port", taken.getsockname()[1]), ("dir", "/nonexistent/x"), ("maxclients", 4_000_000_000),
-                          ("appendonly", "yes"), ("bind-source-addr", "nowhere")):
+                          ("appendonly", "yes"), ("bind-source-addr", "no..where")):
                 with self.subTest(pairs):
                     before = wire.run("CONFIG", "GET", pairs[0])
                     reply = wire.run("CONFIG", "SET", "timeout", 77, *pairs, "hz", 33)

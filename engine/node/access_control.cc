@@ -11,6 +11,7 @@
 #include "engine/base/status.h"
 #include "engine/command/access.h"
 #include "engine/config/path.h"
+#include "engine/env/file_modes.h"
 #include "engine/families/acl/configured_users.h"
 #include "engine/families/connection/authentication.h"
 #include "engine/families/connection/client_filter.h"
@@ -403,7 +404,7 @@ absl::Status NodeAccess::SaveFile() {
     while (saving_) save_turn_.Wait(Instant::Never());
     saving_ = true;
     const std::string text = acl::RolesText(roles()) + acl::UsersText(users());
-    status = node_.env().disk().Replace(FilePath(), text);
+    status = env::ReplacePrivately(node_.env().disk(), FilePath(), text);
     if (!status.ok()) {
       node_.state(0).log.Warning("Error writing the ACL file for ACL SAVE: {}", MessageOf(status));
       status = absl::InternalError(

@@ -7,6 +7,8 @@
 #include "engine/base/status.h"
 #include "engine/config/durability.h"
 #include "engine/config/rewrite.h"
+#include "engine/config/secret_words.h"
+#include "engine/env/file_modes.h"
 #include "engine/exec/admit/routing.h"
 #include "engine/exec/memory/room.h"
 #include "engine/exec/partition/lock_set.h"
@@ -137,7 +139,9 @@ absl::Status NodeConfig::RewriteAtZero() {
   config.users = config::UsersOfNextStart(*plain, config, files);
   const auto user_lines = UserLinesToWrite(config, *states_[0]->users, *states_[0]->roles);
   if (!user_lines.ok()) return user_lines.status();
-  return env_.disk().Replace(config.file, config::Rewrite(*plain, config, *user_lines, &files));
+  const std::string text = config::Rewrite(*plain, config, *user_lines, &files);
+  return config::HasSecret(text) ? env::ReplacePrivately(env_.disk(), config.file, text)
+                                 : env_.disk().Replace(config.file, text);
 }
 
 void NodeConfig::SetUsableMemory(uint64_t bytes) {

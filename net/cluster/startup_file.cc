@@ -11,6 +11,7 @@
 #include "engine/node/storage/file_lock.h"
 #include "net/cluster/startup_rules.h"
 #include "net/wire/address_text.h"
+#include "net/wire/bound_address.h"
 
 namespace norn::net {
 
@@ -108,7 +109,7 @@ void StartupFile::DropOldAddress() {
   if (ip.empty()) return;
   const std::string address = AddressText(ip.view(), 0);
   const auto covers = [&](const std::string& word) {
-    const std::string bound = ParseBind(word, 0).address;
+    const std::string bound = BoundAddress(context_.node.env().network(), word, 0);
     return bound == address || bound == "0.0.0.0:0" || bound == "[::]:0";
   };
   // Only an address of this machine can be listened on.

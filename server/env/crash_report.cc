@@ -23,6 +23,7 @@
 #include "absl/debugging/symbolize.h"
 #include "engine/base/check.h"
 #include "engine/base/number.h"
+#include "server/env/data_modes.h"
 #include "server/env/event_loop.h"
 
 namespace norn::server {
@@ -40,7 +41,7 @@ class Report {
   Report() {
     log_fd_ = log_file_path[0] == '\0'
                   ? STDOUT_FILENO
-                  : open(log_file_path, O_WRONLY | O_APPEND | O_CREAT | O_CLOEXEC, 0644);
+                  : open(log_file_path, O_WRONLY | O_APPEND | O_CREAT | O_CLOEXEC, kDataFileMode);
     struct stat log, err;
     const bool same = fstat(log_fd_, &log) == 0 && fstat(STDERR_FILENO, &err) == 0 &&
                       log.st_dev == err.st_dev && log.st_ino == err.st_ino;

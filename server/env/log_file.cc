@@ -9,12 +9,12 @@
 #include <cerrno>
 #include <ctime>
 
+#include "server/env/data_modes.h"
 #include "server/env/errno_status.h"
 
 namespace norn::server {
 namespace {
 
-constexpr mode_t kLogMode = 0644;
 constexpr size_t kRetainedLineBytesMax = 2048;
 constexpr size_t kFirstLinesBytes = 8 << 10;
 constexpr size_t kLastLinesBytes = 64 << 10;
@@ -53,7 +53,7 @@ void WriteWhole(int fd, std::string_view text) {
 
 int LogFile::Open() const {
   if (path_.empty()) return STDOUT_FILENO;
-  return open(path_.c_str(), O_WRONLY | O_APPEND | O_CREAT | O_CLOEXEC, kLogMode);
+  return open(path_.c_str(), O_WRONLY | O_APPEND | O_CREAT | O_CLOEXEC, kDataFileMode);
 }
 
 absl::Status LogFile::Check() const {

@@ -22,13 +22,13 @@
 #include <utility>
 
 #include "engine/base/hash.h"
+#include "server/env/data_modes.h"
 #include "server/env/errno_status.h"
 
 namespace norn::server {
 namespace {
 
-constexpr mode_t kFileMode = 0644;
-constexpr mode_t kDirMode = 0755;
+constexpr mode_t kBitsWithoutOthers = ALLPERMS & ~S_IRWXO;
 constexpr size_t kQuickBytesMax = 64 * 1024;
 constexpr size_t kQuickReadBytesMax = 4096;
 constexpr Duration kSlowWrite = Duration::Millis(2);
@@ -149,6 +149,22 @@ int FlagsOf(env::OpenMode mode) {
   return O_RDONLY;
 }
 
+// A file that is opened for writing gets new data, so other users lose the rights that an earlier release or a copy gave them. That
+// fails for another owner's file, and on file systems without modes.
+void DropRightsOfOthers(int fd) {
+  struct stat info;
+  if (fstat(fd, &info) != 0 || !S_ISREG(info.st_mode) || (info.st_mode & S_IRWXO) == 0) return;
+  fchmod(fd, info.st_mode & kBitsWithoutOthers);
+}
+
+// A file that root puts in the place of another, as in a repair, must stay readable for the server's user. Only root can give it away.
+absl::Status RenameNow(const std::string& from, const std::string& to) {
+  struct stat old;
+  const bool is_foreign = lstat(to.c_str(), &old) == 0 && old.st_uid != geteuid();
+  if (is_foreign && lchown(from.c_str(), old.st_uid, old.st_gid) != 0) errno = 0;
+  return StatusOf(rename(from.c_str(), to.c_str()), from, "rename to " + to);
+}
+
 absl::Status SyncDirNow(const std::string& path) {
   const int fd = open(path.c_str(), O_RDONLY | O_DIRECTORY | O_CLOEXEC);
   if (fd < 0) return ErrnoStatus(errno, path + ": open");
@@ -160,7 +176,7 @@ absl::Status SyncDirNow(const std::string& path) {
 }
 
 absl::Status MakeDirNow(const std::string& path) {
-  if (mkdir(path.c_str(), kDirMode) == 0) return absl::OkStatus();
+  if (mkdir(path.c_str(), kDataDirMode) == 0) return absl::OkStatus();
   const int error = errno;
   struct stat info;
   const bool is_there = error == EEXIST && stat(path.c_str(), &info) == 0 && S_ISDIR(info.st_mode);
@@ -194,14 +210,14 @@ absl::StatusOr<std::string> FollowLinks(const std::string& path) {
   return ErrnoStatus(error, path + ": realpath");
 }
 
-// A new file beside `path`, with the mode and the owner of the one there.
+// A new file beside `path`, with the owner of the one there, and those bits of its mode that `kept_bits` has.
 absl::StatusOr<std::unique_ptr<RealFile>> OpenSuccessor(IoPool& pool, QuickWrites& quick_writes,
-                                                        const std::string& path) {
+                                                        const std::string& path, mode_t kept_bits) {
   struct stat old;
   const bool has_old = stat(path.c_str(), &old) == 0;
-  const mode_t mode =
-      has_old ? S_IRUSR | S_IWUSR : kFileMode;  // nobody reads it before it is as the old
-  constexpr int kNamesMax = 100;                // dead processes may have left some
+  // No other user reads the new file before it has the old one's mode.
+  const mode_t mode = has_old ? S_IRUSR | S_IWUSR : kDataFileMode;
+  constexpr int kNamesMax = 100;  // dead processes may have left some
   for (int i = 0; i < kNamesMax; ++i) {
     std::string name = path + ".new-" + std::to_string(getpid()) + "-" + std::to_string(i);
     const int fd = open(name.c_str(), O_RDWR | O_CREAT | O_EXCL | O_CLOEXEC, mode);
@@ -211,7 +227,7 @@ absl::StatusOr<std::unique_ptr<RealFile>> OpenSuccessor(IoPool& pool, QuickWrite
     if (!has_old) return file;
     // Only root gives files away; a member of the group may keep that.
     if (fchown(fd, old.st_uid, old.st_gid) != 0 && fchown(fd, -1, old.st_gid) != 0) errno = 0;
-    if (fchmod(fd, old.st_mode & 07777) == 0) return file;
+    if (fchmod(fd, old.st_mode & kept_bits) == 0) return file;
     const int error = errno;
     unlink(name.c_str());
     return ErrnoStatus(error, name + ": fchmod");
@@ -220,10 +236,11 @@ absl::StatusOr<std::unique_ptr<RealFile>> OpenSuccessor(IoPool& pool, QuickWrite
 }
 
 absl::Status ReplaceNow(IoPool& pool, QuickWrites& quick_writes, const std::string& path,
-                        std::span<const char> data) {
+                        std::span<const char> data, mode_t kept_bits) {
   const absl::StatusOr<std::string> target = FollowLinks(path);
   if (!target.ok()) return target.status();
-  absl::StatusOr<std::unique_ptr<RealFile>> file = OpenSuccessor(pool, quick_writes, *target);
+  absl::StatusOr<std::unique_ptr<RealFile>> file =
+      OpenSuccessor(pool, quick_writes, *target, kept_bits);
   if (!file.ok()) return file.status();
   const std::string& name = (*file)->path();
   absl::Status status = (*file)->WriteNow(0, data);
@@ -344,7 +361,7 @@ absl::Status LockFile(const std::string& path) {
   for (;;) {
     const std::optional<ProcessLocks::FileId> known = ProcessLocks::IdOf(path);
     if (known && locks.descriptors.contains(*known)) return absl::OkStatus();
-    int fd = open(path.c_str(), O_RDWR | O_CREAT | O_CLOEXEC, kFileMode);
+    int fd = open(path.c_str(), O_RDWR | O_CREAT | O_CLOEXEC, kDataFileMode);
     // Another user's process may have left the file.
     if (fd < 0 && errno == EACCES && known) fd = open(path.c_str(), O_RDONLY | O_CLOEXEC);
     if (fd < 0) return ErrnoStatus(errno, path + ": open");
@@ -385,9 +402,10 @@ absl::StatusOr<std::unique_ptr<env::File>> RealDisk::Open(std::string_view path,
                                                           env::OpenMode mode) {
   std::string name(path);
   return OnPool(pool_, [&]() -> absl::StatusOr<std::unique_ptr<env::File>> {
-    const mode_t rights = mode == env::OpenMode::kCreatePrivate ? S_IRUSR | S_IWUSR : kFileMode;
+    const mode_t rights = mode == env::OpenMode::kCreatePrivate ? S_IRUSR | S_IWUSR : kDataFileMode;
     const int fd = open(name.c_str(), FlagsOf(mode) | O_CLOEXEC, rights);
     if (fd < 0) return ErrnoStatus(errno, name + ": open");
+    if (mode != env::OpenMode::kRead) DropRightsOfOthers(fd);
     return std::unique_ptr<env::File>(new RealFile(pool_, quick_writes_, fd, name));
   });
 }
@@ -395,9 +413,7 @@ absl::StatusOr<std::unique_ptr<env::File>> RealDisk::Open(std::string_view path,
 absl::Status RealDisk::Rename(std::string_view from, std::string_view to) {
   const std::string old_name(from);
   const std::string new_name(to);
-  return OnPool(pool_, [&] {
-    return StatusOf(rename(old_name.c_str(), new_name.c_str()), old_name, "rename to " + new_name);
-  });
+  return OnPool(pool_, [&] { return RenameNow(old_name, new_name); });
 }
 
 absl::Status RealDisk::Remove(std::string_view path) {
@@ -427,7 +443,13 @@ absl::Status RealDisk::Lock(std::string_view path) {
 
 absl::Status RealDisk::Replace(std::string_view path, std::span<const char> data) {
   const std::string name(path);
-  return OnPool(pool_, [&] { return ReplaceNow(pool_, quick_writes_, name, data); });
+  return OnPool(pool_, [&] { return ReplaceNow(pool_, quick_writes_, name, data, ALLPERMS); });
+}
+
+absl::Status RealDisk::ReplacePrivately(std::string_view path, std::span<const char> data) {
+  const std::string name(path);
+  return OnPool(pool_,
+                [&] { return ReplaceNow(pool_, quick_writes_, name, data, kBitsWithoutOthers); });
 }
 
 absl::StatusOr<uint64_t> RealDisk::CacheId(std::string_view path) {

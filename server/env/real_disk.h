@@ -6,6 +6,7 @@
 #include <string>
 
 #include "engine/env/disk.h"
+#include "engine/env/file_modes.h"
 #include "engine/env/page_cache.h"
 #include "engine/env/scratch_disk.h"
 #include "server/env/io_pool.h"
@@ -36,7 +37,10 @@ absl::Status LockFile(const std::string& path);
 // process's memory, which takes seconds for a large dataset.
 void UnlockFiles();
 
-class RealDisk : public env::Disk, public env::PageCache, public env::ScratchDisk {
+class RealDisk : public env::Disk,
+                 public env::FileModes,
+                 public env::PageCache,
+                 public env::ScratchDisk {
  public:
   explicit RealDisk(IoPool& pool) : pool_(pool), quick_writes_(pool) {}
 
@@ -51,6 +55,7 @@ class RealDisk : public env::Disk, public env::PageCache, public env::ScratchDis
   absl::StatusOr<std::vector<std::string>> List(std::string_view path) override;
   absl::Status Lock(std::string_view path) override;
   absl::Status Replace(std::string_view path, std::span<const char> data) override;
+  absl::Status ReplacePrivately(std::string_view path, std::span<const char> data) override;
   absl::StatusOr<uint64_t> CacheId(std::string_view path) override;
   absl::StatusOr<Space> SpaceOf(std::string_view directory) override;
   absl::StatusOr<std::unique_ptr<env::File>> OpenScratch(std::string_view directory) override;

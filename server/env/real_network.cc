@@ -12,9 +12,23 @@ namespace norn::server {
 absl::StatusOr<std::unique_ptr<env::Listener>> RealNetwork::Listen(
     std::string_view address, const env::ListenOptions& options) {
   CHECK(EventLoop::Current() != nullptr);
-  absl::StatusOr<SocketAddress> parsed = ParseSocketAddress(address);
+  absl::StatusOr<SocketAddress> parsed = bind_names_.Parse(address);
   if (!parsed.ok()) return parsed.status();
   return SharedListener::Listen(listeners_, *EventLoop::Current(), *parsed, options);
+}
+
+std::string RealNetwork::NumericAddress(std::string_view address) {
+  const absl::StatusOr<SocketAddress> parsed = bind_names_.Parse(address);
+  return parsed.ok() ? parsed->ToString() : std::string(address);
+}
+
+void RealNetwork::ResolveBindName(std::string_view address) {
+  if (EventLoop::Current() == nullptr) return bind_names_.Resolve(address, LookUpName);
+  // Other clients wait for a CONFIG SET.
+  constexpr Duration kLookupTime = Duration::Seconds(1);
+  bind_names_.Resolve(address, [this, kLookupTime](const std::string& name) {
+    return names_.Resolve(name, env_.clock().Now() + kLookupTime);
+  });
 }
 
 std::vector<std::string> RealNetwork::ListeningAddresses() {
@@ -40,7 +54,7 @@ absl::Status RealNetwork::SetSource(std::string_view address) {
   if (!address.empty()) {
     const bool v6 = address.find(':') != address.npos;
     const std::string host(address);
-    const auto parsed = ParseSocketAddress(v6 ? "[" + host + "]:0" : host + ":0");
+    const auto parsed = bind_names_.Parse(v6 ? "[" + host + "]:0" : host + ":0");
     if (!parsed.ok()) return parsed.status();
     source = *parsed;
   }

@@ -31,8 +31,10 @@
 #include "net/backup/archiver/store_worker.h"
 #include "net/backup/store/location.h"
 #include "net/node_host.h"
+#include "net/wire/address_text.h"
 #include "server/env/container.h"
 #include "server/env/crash_report.h"
+#include "server/env/data_modes.h"
 #include "server/env/log_file.h"
 #include "server/env/real_disk.h"
 #include "server/env/real_env.h"
@@ -41,6 +43,7 @@
 #include "server/process/leftovers.h"
 #include "server/process/oom_score.h"
 #include "server/process/process.h"
+#include "server/process/secret_arguments.h"
 #include "server/process/signals.h"
 #include "server/process/system_check.h"
 #include "server/process/watchdog.h"
@@ -225,6 +228,7 @@ class ProcessOptions {
                fmt::format("oom-score-adj has no effect: {}", MessageOf(score)));
     }
     InstallReports(options);
+    ResolveBindNames(options);
     return env_.real_network().SetSource(options.bind_source_addr);
   }
 
@@ -240,6 +244,10 @@ class ProcessOptions {
       env_.log_file().SetStyle({after.log_format, after.log_timestamp_format});
       return absl::OkStatus();
     }
+    if (effect == config::Effect::kListeners || effect == config::Effect::kMetrics ||
+        effect == config::Effect::kProcess) {
+      ResolveBindNames(after);
+    }
     if (effect != config::Effect::kProcess) return absl::OkStatus();
     if (absl::Status source = env_.real_network().SetSource(after.bind_source_addr); !source.ok()) {
       return source;
@@ -254,6 +262,15 @@ class ProcessOptions {
   }
 
  private:
+  void ResolveBindNames(const config::Options& options) {
+    for (const std::vector<std::string>& words :
+         {options.bind, options.endpoint_bind, options.metrics_bind, {options.bind_source_addr}}) {
+      for (const std::string& word : words) {
+        env_.real_network().ResolveBindName(net::ParseBind(word, 0).address);
+      }
+    }
+  }
+
   void InstallReports(const config::Options& options) {
     options.crash_log_enabled ? InstallCrashReport(program_, options.logfile) : RemoveCrashReport();
     if (options.watchdog_period > 0) InstallStackReport(program_, options.logfile);
@@ -416,8 +433,7 @@ absl::Status EnterDir(const config::Options& options) {
   if (!options.appendonly) return absl::OkStatus();
   const persist::AofNames names{options.dir, options.appenddirname, options.appendfilename};
   const std::string lock_path = LogLockPath({".", names.dir_name, names.prefix});
-  constexpr mode_t kLogDirMode = 0755;
-  ::mkdir(options.appenddirname.c_str(), kLogDirMode);
+  ::mkdir(options.appenddirname.c_str(), kDataDirMode);
   constexpr int64_t kRetryMs = 10;
   for (int64_t waited_ms = 0; waited_ms < kFileLockPatience.millis(); waited_ms += kRetryMs) {
     if (!absl::IsFailedPrecondition(LockFile(lock_path))) return absl::OkStatus();
@@ -518,6 +534,7 @@ int Main(int argc, char** argv) {
   const config::Variables variables = config::VariablesOf(environ);
   absl::StatusOr<std::vector<std::string>> given = ServerArgs(argc, argv, variables);
   if (!given.ok()) return Fail(std::string(MessageOf(given.status())));
+  HideSecretArguments({argv + 1, argv + argc});
   std::vector<std::string> args = *std::move(given);
   const ToolCommand command = TakeToolCommand(&args);
   if (!command.error.ok()) return FailCommand(command.tool, MessageOf(command.error));

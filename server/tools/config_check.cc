@@ -37,6 +37,7 @@
 #include "net/replication/sync_replication.h"
 #include "net/service_list.h"
 #include "net/wire/address_text.h"
+#include "server/env/bind_names.h"
 #include "server/env/socket_address.h"
 #include "server/process/signals.h"
 #include "server/tools/tool_node.h"
@@ -206,18 +207,28 @@ class ConfigChecker {
     Add(net::CheckDistinctPorts(options_));
   }
 
-  // A start skips an optional address that is wrong, but it needs one that is right.
   void CheckBind() {
-    if (options_.port == 0 && options_.tls_port == 0) return;
-    const auto is_wrong = [](const std::string& word) {
-      return !ParseSocketAddress(net::ParseBind(word, 0).address).ok();
-    };
-    const bool all_wrong = std::ranges::all_of(options_.bind, is_wrong);
-    const auto stops_start = [&](const std::string& word) {
-      return is_wrong(word) && (all_wrong || !net::ParseBind(word, 0).optional);
-    };
-    if (std::ranges::none_of(options_.bind, stops_start)) return;
-    Add("bind", "bind takes IP addresses, separated by spaces");
+    const bool has_endpoint = options_.endpoint_port != 0 || options_.endpoint_read_port != 0;
+    if (options_.port != 0 || options_.tls_port != 0) CheckAddresses("bind", options_.bind);
+    if (has_endpoint) CheckAddresses("endpoint-bind", options_.endpoint_bind);
+    if (options_.metrics_port != 0) CheckAddresses("metrics-bind", options_.metrics_bind);
+    if (!options_.bind_source_addr.empty()) {
+      CheckAddresses("bind-source-addr", {options_.bind_source_addr});
+    }
+  }
+
+  // A start skips an optional address that is wrong, but it needs one that is right.
+  void CheckAddresses(std::string_view option, const std::vector<std::string>& words) {
+    BindNames names;
+    size_t wrong = 0;
+    for (const std::string& word : words) {
+      const net::BindAddress place = net::ParseBind(word, 0);
+      names.Resolve(place.address, LookUpName);
+      const absl::Status status = names.Parse(place.address).status();
+      if (status.ok() || (place.optional && ++wrong < words.size())) continue;
+      if (absl::IsNotFound(status)) return Add(option, MessageOf(status));
+      return Add(option, fmt::format("'{}' is neither an IP address nor a host name", word));
+    }
   }
 
   void CheckUnixSocket() {

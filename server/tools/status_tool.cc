@@ -2,6 +2,7 @@
 
 #include <fmt/format.h>
 #include <sys/resource.h>
+#include <sys/stat.h>
 #include <algorithm>
 #include <cerrno>
 #include <fstream>
@@ -90,6 +91,7 @@ absl::StatusOr<int> RunStatus(const ToolCall& call, const config::Config& config
   if (absl::Status status = CheckStatusCall(call); !status.ok()) return status;
   IgnoreNuisanceSignals();
   RaiseOpenFilesLimit();
+  ::umask(::umask(0) | S_IRWXO);  // the page of --html is as private as a bundle
   return RunWithIdleNode(config, [&](Node& node) {
     ToolDialer dialer(node.env(), config, call.login);
     if (absl::Status status = dialer.Prepare(); !status.ok()) return FailStatusTool(status);

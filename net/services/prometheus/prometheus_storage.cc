@@ -15,6 +15,7 @@
 #include "net/services/prometheus/remote_read.h"
 #include "net/services/prometheus/remote_write.h"
 #include "net/wire/address_text.h"
+#include "net/wire/bound_address.h"
 
 namespace norn::net {
 namespace {
@@ -38,11 +39,12 @@ constexpr Duration kRemoteWriteTime = Duration::Seconds(30);
 constexpr Duration kRemoteReadTime = Duration::Seconds(60);
 
 // Returns whether the client port listens on this local address too.
-bool IsBoundForClients(const config::Options& options, std::string_view address) {
+bool IsBoundForClients(const ExecutorState& state, std::string_view address) {
+  const config::Options& options = state.options();
   const int64_t port = ParseInt64(address.substr(address.rfind(':') + 1)).value_or(0);
   const std::string any = AddressText(address.starts_with('[') ? "::" : "0.0.0.0", port);
   const auto covers = [&](const std::string& word) {
-    const std::string bound = ParseBind(word, port).address;
+    const std::string bound = BoundAddress(state.env.network(), word, port);
     return bound == address || bound == any;
   };
   return std::ranges::any_of(options.bind, covers) ||
@@ -63,7 +65,7 @@ bool NamesMessageOfPath(std::string_view type, std::string_view path) {
 void CheckRemoteRequest(const HttpCall& call) {
   const config::Options& options = call.state().options();
   const HttpRequest& request = call.request();
-  if (!IsBoundForClients(options, call.connection().stream->LocalAddress())) {
+  if (!IsBoundForClients(call.state(), call.connection().stream->LocalAddress())) {
     throw HttpError{403, "`bind` does not admit clients at this address"};
   }
   if (!call.connection().tls && options.port == 0) {

@@ -5,6 +5,7 @@
 #include <rapidjson/pointer.h>
 #include <spawn.h>
 #include <sys/ioctl.h>
+#include <sys/stat.h>
 #include <sys/wait.h>
 #include <unistd.h>
 
@@ -251,6 +252,7 @@ int WriteReport(const std::string& out, const Incident& incident, const std::str
   fs::path path = out;
   if (path.extension() != ".html") path /= "incident-" + DateText(incident.begin_ns) + ".html";
   std::error_code ignored;
+  ::umask(::umask(0) | S_IRWXO);  // the page quotes logs, which other users may not read
   if (path.has_parent_path()) fs::create_directories(path.parent_path(), ignored);
   std::ofstream file(path, std::ios::binary);
   file << IncidentPage(incident, telling);
