@@ -11,6 +11,7 @@
 #include <absl/status/status.h>
 #include <absl/status/statusor.h>
 
+#include <map>
 #include <span>
 #include <string>
 #include <string_view>
@@ -38,6 +39,8 @@ struct Config {
   std::vector<Directive> modules;    // loadmodule PATH [arg ...]
   std::vector<std::string> remarks;  // on what was read; lines for the log at the start
   std::vector<std::string> notices;  // likewise, but no warnings
+  // The options that variables have set, by the names of their rows, each with its SettingText (rewrite.h) at the start.
+  std::map<std::string_view, std::string> from_variables;
   bool operator==(const Config&) const = default;
 };
 

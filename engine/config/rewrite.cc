@@ -165,6 +165,12 @@ bool IsS3Credential(std::string_view name) {
          name == "s3-container-token-file";
 }
 
+std::string SettingText(const Row& row, const Options& options) {
+  std::string text;
+  for (const RewriteLine& line : RewriteLines(row, options)) text += line.text + '\n';
+  return text;
+}
+
 std::string Rewrite(std::string_view old_text, const Config& config,
                     const std::optional<std::vector<std::string>>& user_lines,
                     const FileAccess* files) {
@@ -175,6 +181,12 @@ std::string Rewrite(std::string_view old_text, const Config& config,
   for (const Row& row : OptionTable()) {
     if (IsS3Credential(row.name)) continue;
     const std::string name(row.name);
+    const auto variable = config.from_variables.find(row.name);
+    const bool has_variable = variable != config.from_variables.end();
+    if (has_variable && variable->second == SettingText(row, options)) {
+      draft.MarkHandled(name);
+      continue;
+    }
     const bool included = old.included.contains(row.name);
     const std::vector<RewriteLine> lines = RewriteLines(row, options);
     const bool holds = lines == RewriteLines(row, old.options) && !old.wrong.contains(row.name) &&
@@ -182,10 +194,13 @@ std::string Rewrite(std::string_view old_text, const Config& config,
     // Some forms are said even where the file says nothing and means the same; a cluster's file must
     // not have replicaof.
     const bool special = std::holds_alternative<SpecialKind>(row.kind);
-    if (holds && (included || (draft.Has(name) ? !lines.empty() : !special))) continue;
+    // Only a line overrides a variable, even with the default.
+    const bool needs_line = special || has_variable;
+    if (holds && (included || (draft.Has(name) ? !lines.empty() : !needs_line))) continue;
     draft.MarkHandled(name);
     if (included) draft.DropBeforeIncludes(name);
-    for (const RewriteLine& line : included ? OverridingLines(row, options) : lines) {
+    const bool overrides = included || has_variable;
+    for (const RewriteLine& line : overrides ? OverridingLines(row, options) : lines) {
       draft.Put(name, line);
     }
   }

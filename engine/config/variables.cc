@@ -12,6 +12,7 @@
 #include "engine/base/status.h"
 #include "engine/config/file.h"
 #include "engine/config/path.h"
+#include "engine/config/rewrite.h"
 #include "engine/config/words.h"
 
 namespace norn::config {
@@ -155,8 +156,16 @@ absl::Status ApplyVariables(const Variables& variables, const std::set<std::stri
     }
     used.push_back(name);
   }
+  const Options before = config.options;
   FindApiServer(variables, config.options);
   FindS3Credentials(variables, config.options);
+  Options settled = config.options;
+  Settle(settled);
+  for (const Row& row : OptionTable()) {
+    if (setters.contains(row.name) || Format(row, before) != Format(row, config.options)) {
+      config.from_variables[row.name] = SettingText(row, settled);
+    }
+  }
   const auto tell = [&](std::string_view what, const std::vector<std::string_view>& names) {
     if (!names.empty())
       config.notices.push_back(fmt::format("{}: {}", what, fmt::join(names, " ")));

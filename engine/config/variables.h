@@ -4,7 +4,7 @@
 //   V1  NORN_MAXMEMORY_POLICY sets maxmemory-policy. NORN_X_FILE names a file with the value of X, unless x-file is an option.
 //   V2  A file or a flag wins, and the variable is then not even read: a server that ran before there were variables runs as it did.
 //   V3  What Kubernetes and Docker set for a Service or link called norn is passed over, such as NORN_PORT=tcp://10.0.0.1:6379.
-//   V4  No message shows the value of a variable.
+//   V4  No message shows the value of a variable, and CONFIG REWRITE does not write it.
 
 #include <map>
 #include <set>
@@ -25,7 +25,8 @@ using Variables = std::map<std::string, std::string>;
 // Returns those of an array of NAME=VALUE that a null pointer ends.
 Variables VariablesOf(const char* const* environment);
 
-// Sets the options that are not among `taken`, the names of rows, and says so in config.notices. InvalidArgument: names the variable.
+// Sets the options that are not among `taken`, the names of rows, and says so in config.notices and config.from_variables.
+// InvalidArgument: names the variable.
 absl::Status ApplyVariables(const Variables& variables, const std::set<std::string_view>& taken,
                             const FileAccess& files, Config& config);
 

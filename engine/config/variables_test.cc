@@ -4,6 +4,7 @@
 #include <gtest/gtest.h>
 
 #include "engine/config/file.h"
+#include "engine/config/rewrite.h"
 
 namespace norn::config {
 namespace {
@@ -11,6 +12,7 @@ namespace {
 using ::testing::ElementsAre;
 using ::testing::HasSubstr;
 using ::testing::IsEmpty;
+using ::testing::Not;
 
 class ConfigVariables : public ::testing::Test {
  protected:
@@ -42,6 +44,22 @@ TEST_F(ConfigVariables, SetOptionsByNameOrAlias) {
   EXPECT_EQ(options.dir, "/work/data");
   EXPECT_EQ(options.primaryauth, "a \"quoted\" secret");
   EXPECT_EQ(options.port, 6379);
+}
+
+TEST_F(ConfigVariables, StayOutOfARewriteUntilTheOptionChanges) {
+  const Variables variables = {{"NORN_REQUIREPASS", "sesame"},
+                               {"NORN_HZ", "20"},
+                               {"NORN_S3_ENDPOINT", "https://store.invalid"},
+                               {"AWS_REGION", "north"}};
+  const Config config = Start(variables).value();
+  for (const std::string_view word : {"sesame", "hz", "store", "north"}) {
+    EXPECT_THAT(Rewrite("", config), Not(HasSubstr(word)));
+  }
+  const std::vector<std::string_view> to_default = {"hz", "10"};
+  files_["/norn.conf"] = Rewrite("", Set(config, to_default, {}).value().after);
+  const Options next = Start(variables, {"/norn.conf"}).value().options;
+  EXPECT_EQ(next.hz, 10);
+  EXPECT_EQ(next.requirepass, "sesame");
 }
 
 TEST_F(ConfigVariables, AFileOrAFlagWinsEvenOverNonsense) {

@@ -159,6 +159,7 @@ std::string NodeConfigText(config::Config user, const Wiring& wiring, uint32_t n
   if (options.repl_diskless_sync_delay == config::Defaults().repl_diskless_sync_delay) {
     options.repl_diskless_sync_delay = 0;
   }
+  user.from_variables.clear();  // a node does not inherit the variables
   std::string text = config::Rewrite("", user);
   for (const config::Row& row : config::OptionTable()) {
     if (!config::IsS3Credential(row.name)) continue;
