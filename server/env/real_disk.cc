@@ -159,8 +159,11 @@ void DropRightsOfOthers(int fd) {
 
 // A file that root puts in the place of another, as in a repair, must stay readable for the server's user. Only root can give it away.
 absl::Status RenameNow(const std::string& from, const std::string& to) {
-  struct stat old;
-  const bool is_foreign = lstat(to.c_str(), &old) == 0 && old.st_uid != geteuid();
+  struct stat old, directory;
+  // In a directory that all can write to, any user could have left the old file.
+  const bool is_foreign = lstat(to.c_str(), &old) == 0 && old.st_uid != geteuid() &&
+                          stat((to.substr(0, to.rfind('/') + 1) + ".").c_str(), &directory) == 0 &&
+                          (directory.st_mode & S_IWOTH) == 0;
   if (is_foreign && lchown(from.c_str(), old.st_uid, old.st_gid) != 0) errno = 0;
   return StatusOf(rename(from.c_str(), to.c_str()), from, "rename to " + to);
 }
