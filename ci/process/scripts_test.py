@@ -1,6 +1,7 @@
 #!/usr/bin/env python3
 """Scripts and functions as applications use them: locks and scripts of python3-redis, many clients at once, restarts, replicas."""
 
+import hashlib
 import os
 import subprocess
 import threading
@@ -142,6 +143,33 @@ class Scripts(ServerCase):
         runs.join()
         self.assertEqual(self.db.get("held"), "v")
         self.assertIn("NOTBUSY", self.refusal("SCRIPT", "KILL"))
+
+
+class ScriptCache(ReplicationCase):
+    def connections(self, threads):
+        server = self.serve({"io-threads-always-active": "yes"}, threads=threads)
+        wires = [server.wire() for _ in range(8)]
+        for wire in wires:
+            self.addCleanup(wire.close)
+        return wires
+
+    def cached(self, wires, bodies):
+        """Returns the bodies that are cached, which must be the same on all connections."""
+        replies = [wire.run("SCRIPT", "EXISTS", *(hashlib.sha1(body.encode()).hexdigest() for body in bodies)) for wire in wires]
+        self.assertEqual(replies, [replies[0]] * len(wires))
+        return [body for body, exists in zip(bodies, replies[0]) if exists]
+
+    def test_all_connections_keep_the_scripts_that_any_of_them_has_used_last(self):
+        bodies = [f"return {n}" for n in range(1000, 1600)]
+        for threads in (1, 4):
+            wires = self.connections(threads)
+            for n, body in enumerate(bodies):
+                wires[n % 8].run("EVAL", body, 0)
+                self.assertEqual(wires[1].run("EVALSHA", hashlib.sha1(bodies[0].encode()).hexdigest(), 0), 1000)
+            self.assertEqual(self.cached(wires, bodies), bodies[:1] + bodies[101:])
+            wires[2].run("EVAL", bodies[200], 0)
+            wires[3].run("CONFIG", "SET", "maxmemory-scripts", 3 * len(bodies[0]))
+            self.assertEqual(self.cached(wires, bodies), [bodies[0], bodies[200], bodies[-1]])
 
 
 class FunctionsStay(ReplicationCase):

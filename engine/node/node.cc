@@ -370,6 +370,7 @@ void Node::AdoptConfig(const config::Config& config) {
     executors_[i]->state.config = config;
     ApplyToEngine(*executors_[i]);
   });
+  Here().state.scripts->EvictExcess();
   OnEveryShard([&](uint32_t, Keyspace& keyspace) { ApplyToKeyspace(keyspace, config.options); });
   if (cold_store_ != nullptr) cold_codec_.Adopt(config.options);
   CountAnew(*states_[0]);

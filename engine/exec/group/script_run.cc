@@ -166,7 +166,7 @@ std::optional<ScriptCall> ScriptCall::Resolve(const CommandRef& command, Session
       runner.Refuse(&spec, kNoRoomInProcess, reply);
       return std::nullopt;
     }
-    absl::StatusOr<ScriptPtr> script = NamesScriptBySha(spec) ? home.FindScript(command.words[1])
+    absl::StatusOr<ScriptPtr> script = NamesScriptBySha(spec) ? home.UseScript(command.words[1])
                                                               : home.FindOrKeep(command.words[1]);
     if (!script.ok() || *script == nullptr) {
       const bool as_redis = state.options().extended_redis_compatibility;

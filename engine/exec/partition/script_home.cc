@@ -69,14 +69,23 @@ void ScriptHome::SetInsecureApi(bool on) {
 
 ScriptHome::Known* ScriptHome::Find(const ScriptSha& sha) {
   const auto found = scripts_.find(sha);
-  if (found == scripts_.end()) return nullptr;
-  if (found->second.evictable) by_use_.splice(by_use_.end(), by_use_, *found->second.evictable);
-  return &found->second;
+  return found == scripts_.end() ? nullptr : &found->second;
 }
 
 ScriptHome::Known* ScriptHome::FindByText(std::string_view body) {
   const auto found = by_text_.find(body);
-  return found == by_text_.end() ? nullptr : Find(found->second);
+  if (found == by_text_.end()) return nullptr;
+  Known* const known = Find(found->second);
+  NoteUse(*known);
+  return known;
+}
+
+ScriptPtr ScriptHome::UseScript(std::string_view text) {
+  const std::optional<ScriptSha> sha = ShaFrom(text);
+  Known* const known = sha ? Find(*sha) : nullptr;
+  if (known == nullptr) return nullptr;
+  NoteUse(*known);
+  return known->script;
 }
 
 ScriptPtr ScriptHome::FindScript(std::string_view text) const {
@@ -101,7 +110,7 @@ absl::StatusOr<ScriptPtr> ScriptHome::Keep(std::string_view body, bool evictable
   absl::StatusOr<ScriptPtr> script = ParseScript(body);
   if (!script.ok()) return script;
   if (absl::Status status = interpreter().Compile(*script); !status.ok()) return status;
-  Everywhere([&](ScriptHome& home) { home.Add(*script, evictable); });
+  OnExecutorFiber(env_.executor(), 0, [&] { all_[0]->ChangeAndEvict(*script, evictable); });
   return script;
 }
 
@@ -121,35 +130,83 @@ void ScriptHome::Add(const ScriptPtr& script, bool evictable) {
     by_use_.erase(*std::exchange(known.evictable, std::nullopt));
     evictable_bytes_ -= script->body.size();
   }
-  EvictExcess();
 }
 
-void ScriptHome::SetEvictableBytesMax(size_t bytes) {
-  evictable_bytes_max_ = bytes;
-  EvictExcess();
+void ScriptHome::NoteUse(Known& known) {
+  if (!known.evictable) return;
+  if (!known.used_at) used_.push_back(known.script->sha);
+  known.used_at = env_.clock().Now();
 }
 
-// Evicts the least recently used EVAL scripts until the limits are met. The newest script always
-// stays, because its EVAL is about to run.
+// Returns this executor's uses since the last call.
+std::vector<ScriptHome::Use> ScriptHome::TakeUses() {
+  std::vector<Use> uses;
+  for (const ScriptSha& sha : std::exchange(used_, {})) {
+    Known* const known = Find(sha);
+    if (known == nullptr || !known->used_at) continue;
+    uses.push_back({*known->used_at, sha});
+    known->used_at.reset();
+  }
+  return uses;
+}
+
+void ScriptHome::MarkNewest(const ScriptSha& sha) {
+  const Known* const known = Find(sha);
+  if (known == nullptr || !known->evictable) return;
+  by_use_.splice(by_use_.end(), by_use_, *known->evictable);
+}
+
 void ScriptHome::EvictExcess() {
-  const auto too_large = [this] {
-    return evictable_bytes_max_ != 0 && evictable_bytes_ > evictable_bytes_max_;
-  };
-  while (by_use_.size() > kEvictableScriptsMax || (by_use_.size() > 1 && too_large())) {
-    Forget(ScriptSha(by_use_.front()));
-    ++evicted_;
-  }
+  if (ChooseEvictions().empty()) return;
+  OnExecutorFiber(env_.executor(), 0, [&] { all_[0]->ChangeAndEvict(nullptr, false); });
 }
 
-void ScriptHome::Forget(const ScriptSha& sha) {
-  const auto found = scripts_.find(sha);
-  by_text_.erase(found->second.script->body);
-  script_bytes_ -= found->second.script->body.size();
-  if (found->second.evictable) {
-    by_use_.erase(*found->second.evictable);
-    evictable_bytes_ -= found->second.script->body.size();
+// Adds a script on every executor, unless `added` is null. Then orders the scripts by the uses on
+// all executors, and evicts the excess on every executor. Parks.
+void ScriptHome::ChangeAndEvict(const ScriptPtr& added, bool evictable) {
+  CHECK(this == all_[0]);  // S3
+  std::vector<std::vector<Use>> reported(all_.size());
+  Everywhere([&](ScriptHome& home) {
+    if (added != nullptr) home.Add(added, evictable);
+    reported[static_cast<size_t>(std::ranges::find(all_, &home) - all_.begin())] = home.TakeUses();
+  });
+  std::vector<Use> uses;
+  for (const std::vector<Use>& some : reported) uses.insert(uses.end(), some.begin(), some.end());
+  std::ranges::stable_sort(uses, [](const Use& a, const Use& b) { return a.at < b.at; });
+  for (const Use& use : uses) MarkNewest(use.sha);
+  if (added != nullptr) MarkNewest(added->sha);
+  const std::vector<ScriptSha> evictions = ChooseEvictions();
+  if (evictions.empty()) return;
+  Everywhere([&](ScriptHome& home) {
+    for (const ScriptSha& sha : evictions) home.Evict(sha);
+  });
+}
+
+// Returns the first scripts of by_use_, as many as exceed the limits. The newest script always
+// stays, because its EVAL is about to run.
+std::vector<ScriptSha> ScriptHome::ChooseEvictions() const {
+  std::vector<ScriptSha> evictions;
+  size_t bytes = evictable_bytes_;
+  for (const ScriptSha& sha : by_use_) {
+    const size_t count = by_use_.size() - evictions.size();
+    const bool too_large = evictable_bytes_max_ != 0 && bytes > evictable_bytes_max_;
+    if (count <= kEvictableScriptsMax && (count == 1 || !too_large)) break;
+    evictions.push_back(sha);
+    bytes -= scripts_.find(sha)->second.script->body.size();
   }
-  scripts_.erase(found);
+  return evictions;
+}
+
+// Does nothing if a change since the choice has removed the script, or was its SCRIPT LOAD.
+void ScriptHome::Evict(const ScriptSha& sha) {
+  const Known* const known = Find(sha);
+  if (known == nullptr || !known->evictable) return;
+  by_text_.erase(known->script->body);
+  script_bytes_ -= known->script->body.size();
+  evictable_bytes_ -= known->script->body.size();
+  by_use_.erase(*known->evictable);
+  scripts_.erase(sha);
+  ++evicted_;
 }
 
 void ScriptHome::FlushScripts() {
@@ -157,6 +214,7 @@ void ScriptHome::FlushScripts() {
     home.by_text_.clear();
     home.scripts_.clear();
     home.by_use_.clear();
+    home.used_.clear();
     home.script_bytes_ = home.evictable_bytes_ = 0;
     if (home.interpreter_ != nullptr) home.interpreter_->ResetScripts();
   });

@@ -6,6 +6,8 @@
 //       load a script on one connection and run it on another.
 //   S2  All executors apply changes in the same order. Changes to scripts go through executor 0. A
 //       command that changes libraries holds all partition locks, so no function runs meanwhile.
+//   S3  All executors have the same scripts. Each executor records its own uses, and reports them
+//       to executor 0 whenever a script is added. Only executor 0 chooses the scripts to evict.
 //
 // script_run.h lists the guarantees that a script has while it runs.
 
@@ -58,11 +60,15 @@ class ScriptHome final : public ScriptControl {
     // The script's position in by_use_. Set only for scripts that came from EVAL, which are evicted
     // when there are too many.
     std::optional<std::list<ScriptSha>::iterator> evictable;
+    // The time of the last use on this executor, if that use has not been reported yet (S3).
+    std::optional<Instant> used_at;
   };
-  // Both functions return the cached script and mark it as recently used, or return null if there
-  // is none. The pointer is valid until the fiber parks.
+  // Both functions return the cached script, or null if there is none. The pointer is valid until
+  // the fiber parks. FindByText also records a use of the script.
   Known* Find(const ScriptSha& sha);
   Known* FindByText(std::string_view body);
+  // Returns the script for an EVALSHA and records the use, or returns null if there is none.
+  ScriptPtr UseScript(std::string_view sha);
   // Returns the script for an EVAL, and caches it for EVALSHA. Parks if the script is new. Returns
   // InvalidArgument if the script does not compile, as LoadScript does.
   absl::StatusOr<ScriptPtr> FindOrKeep(std::string_view body);
@@ -75,8 +81,11 @@ class ScriptHome final : public ScriptControl {
   // Applies the option lua-enable-insecure-api. Running scripts keep the setting that they began
   // with.
   void SetInsecureApi(bool on);
-  // Applies the option maxmemory-scripts. 0 means no limit.
-  void SetEvictableBytesMax(size_t bytes);
+  // Sets the option maxmemory-scripts for the next EvictExcess. 0 means no limit.
+  void SetEvictableBytesMax(size_t bytes) { evictable_bytes_max_ = bytes; }
+  // Evicts the least recently used EVAL scripts on every executor until the limits are met. Parks
+  // if there are scripts to evict.
+  void EvictExcess();
   // Returns the lookup cache for the names of the commands that scripts call.
   NameCache& names() { return names_; }
 
@@ -113,8 +122,17 @@ class ScriptHome final : public ScriptControl {
   void Everywhere(Change change);
   absl::StatusOr<ScriptPtr> Keep(std::string_view body, bool evictable);
   void Add(const ScriptPtr& script, bool evictable);
-  void Forget(const ScriptSha& sha);
-  void EvictExcess();
+  void NoteUse(Known& known);
+  // A use of a script that an executor reports to executor 0.
+  struct Use {
+    Instant at;
+    ScriptSha sha;
+  };
+  std::vector<Use> TakeUses();
+  void MarkNewest(const ScriptSha& sha);
+  void ChangeAndEvict(const ScriptPtr& added, bool evictable);
+  std::vector<ScriptSha> ChooseEvictions() const;
+  void Evict(const ScriptSha& sha);
   ScriptProgress* LongestRun() const;
   // Describes a running script: the executor that runs it, and when it began.
   struct Seen {
@@ -131,9 +149,7 @@ class ScriptHome final : public ScriptControl {
   // An index of scripts_ by source text, because hashing a text is many times cheaper than
   // computing its SHA-1. The keys point into the cached scripts.
   absl::flat_hash_map<std::string_view, ScriptSha> by_text_;  // never iterated
-  // The scripts that came from EVAL, least recently used first.
-  // Valkey: one list records the uses by all clients. Here each executor records only its own uses,
-  // and evicts from its own copy of the cache.
+  // The scripts that came from EVAL. On executor 0, the least recently used come first (S3).
   std::list<ScriptSha> by_use_;
   size_t script_bytes_ = 0;
   size_t evictable_bytes_ = 0;  // the size of the scripts in by_use_
@@ -148,6 +164,7 @@ class ScriptHome final : public ScriptControl {
   bool calls_all_ = false;
   NameCache names_;
   bool insecure_api_ = false;
+  std::vector<ScriptSha> used_;  // the scripts that have a Known::used_at
 };
 
 }  // namespace norn
