@@ -25,7 +25,9 @@ WRITES: list[Command] = [
     ("JSON.NUMPOWBY", "cart", "$.b.n", 3), ("EXEC",),
     ("JSON.SET", "emptied", "$", '{"a":1}'), ("JSON.DEL", "emptied", "$.a"),
     ("JSON.SET", "timed", "$", 1), ("PEXPIREAT", "timed", 2 ** 44), ("JSON.SET", "timed", "$", 2),
-    ("FT._CREATEIFNX", "index", "SCHEMA", "t", "TAG"), ("FT._CREATEIFNX", "index", "SCHEMA", "other", "TAG"),
+    ("FT._CREATEIFNX", "index", "SKIPINITIALSCAN", "SCHEMA", "t", "TAG", "x", "TEXT", "PHONETIC", "dm:en",
+     "v", "VECTOR", "FLAT", 6, "TYPE", "FLOAT64", "DIM", 1, "DISTANCE_METRIC", "L2"),
+    ("FT._CREATEIFNX", "index", "SCHEMA", "other", "TAG"),
     ("FT._ALTERIFNX", "index", "SCHEMA", "ADD", "n", "NUMERIC"), ("FT._ALTERIFNX", "index", "SCHEMA", "ADD", "n", "NUMERIC"),
     ("FT._ALTERIFNX", "index", "SCHEMA", "ADD", "n", "AS", "tag", "TAG"), ("FT._ALTERIFNX", "index", "SCHEMA", "ADD", "n", "AS", "tag", "TAG"),
     ("FT._ALIASADDIFNX", "alias", "index"), ("FT._ALIASADDIFNX", "alias", "index"), ("FT._ALIASDELIFX", "none"),
@@ -282,14 +284,14 @@ class Files(RedisModulesCase):
             self.assert_refused_and_kept(self.write_log(snapshot(), [*TRIM, command]), words)
 
     def test_json_in_cbor_loads(self) -> None:
-        value = module_value("ReJSON-RL", 4, b"\xa2\x64ripe\xf5\x65taste\xd8\x48\x43\x01\xf8\x03")
+        value = module_value("ReJSON-RL", 4, b"\xa3\x64ripe\xf5\x65taste\xd8\x48\x43\x01\xf8\x03\x65price\xd8\x54\x42" + struct.pack("<e", 199.75))
         os.makedirs(self.path("cbor"))
         with open(self.path("cbor", "dump.rdb"), "wb") as file:
             file.write(snapshot(b"\x07" + text(b"saved") + value))
         server = self.serve(name="cbor")
         self.assertEqual(server.ask("RESTORE", "restored", 0, payload(value)), "OK")
         for key in ("saved", "restored"):
-            self.assertEqual(json.loads(server.ask("JSON.GET", key)), {"ripe": True, "taste": [1, -8, 3]})
+            self.assertEqual(json.loads(server.ask("JSON.GET", key)), {"ripe": True, "taste": [1, -8, 3], "price": [199.75]})
 
     def test_an_unknown_version_of_any_type_is_too_new(self) -> None:
         for name in ("ReJSON-RL", "TSDB-TYPE", "MBbloom--", "MBbloomCF", "bloomfltr", "CMSk-TYPE", "TopK-TYPE", "TDIS-TYPE", "norn-sugg"):

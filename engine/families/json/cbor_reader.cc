@@ -159,7 +159,7 @@ class CborReader {
         if (token.number > INT64_MAX) return false;
         return packer_.Integer(-1 - static_cast<int64_t>(token.number)), true;
       case Type::kFloat:
-        return PackFloat(FloatType::kFp64, token.real), true;
+        return PackFloat(token.real), true;
       case Type::kNull:
         return packer_.Literal(Kind::kNull), true;
       case Type::kBool:
@@ -191,7 +191,7 @@ class CborReader {
       uint64_t bits = 0;
       std::memcpy(&bits, elements.bytes.data() + at, format->element_bytes);
       if (const std::optional<FloatType> type = format->float_type) {
-        PackFloat(*type, FloatOfBits(*type, bits));
+        PackFloat(FloatOfBits(*type, bits));
       } else if (format->is_signed) {
         packer_.Integer(static_cast<int64_t>(bits << unused_bits) >> unused_bits);
       } else {
@@ -209,10 +209,10 @@ class CborReader {
   }
 
   // JSON has no infinity and no NaN, and Redis makes null of them.
-  void PackFloat(FloatType type, double value) {
+  void PackFloat(double value) {
     if (!std::isfinite(value)) return packer_.Literal(Kind::kNull);
     std::string text;
-    PrintDouble(ShortestIn(type, value), &text);
+    PrintDouble(value, &text);
     packer_.Number(text);
   }
 

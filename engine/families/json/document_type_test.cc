@@ -79,7 +79,9 @@ TEST(DocumentType, ReadsTheCborOfRedis) {
       {"84f93c00fa3fc00000fb3fb999999999999af97c00", "[1.0,1.5,0.1,null]"},
       {"83d8404201ffd8484201ffd84d440100feff", "[[1,255],[1,-1],[1,-2]]"},
       {"82d84644ffffffffd84f48ffffffffffffffff", "[[4294967295],[-1]]"},
-      {"83d85444cd3400bcd85544cdcccc3dda0001000042c03f", "[[0.3,-1.0],[0.1],[1.5]]"},
+      {"83d85444cd3400bcd85544cdcccc3dda0001000042c03f",
+       "[[0.300048828125,-1.0],[0.10000000149011612],[1.5]]"},
+      {"82d854423e5ad855443ab49649", "[[199.75],[1234567.25]]"},
       {"d856489a9999999999b93f", "[0.1]"},
       // Cut short, too long, a key that is no text, half an element, an unknown tag, a huge array.
       {"8201", ""},

@@ -1,7 +1,6 @@
 #include "engine/families/json/float_arrays.h"
 
 #include <algorithm>
-#include <charconv>
 #include <cmath>
 #include <limits>
 #include <vector>
@@ -22,13 +21,6 @@ double RoundToBits(double value, int bits, int exponent_min, int exponent_max) {
   return std::copysign(std::numeric_limits<double>::infinity(), value);
 }
 
-bool HoldsOnlyNumbers(Value array) {
-  for (Items items(array); items.Next();) {
-    if (!items.value().IsNumber()) return false;
-  }
-  return true;
-}
-
 }  // namespace
 
 std::optional<FloatType> ParseFloatType(std::string_view name) {
@@ -47,26 +39,6 @@ double RoundTo(FloatType type, double value) {
                                   : RoundToBits(single, 8, -125, 128);
 }
 
-double ShortestIn(FloatType type, double value) {
-  constexpr int kDigitsOf16BitsMax = 5;
-  if (type == FloatType::kFp64) return value;
-  if (type == FloatType::kFp32) {
-    char text[32];
-    const auto printed = std::to_chars(text, text + sizeof(text), static_cast<float>(value),
-                                       std::chars_format::scientific);
-    std::from_chars(text, printed.ptr, value);
-    return value;
-  }
-  if (std::trunc(value) == value) return value;
-  const double magnitude = std::floor(std::log10(std::fabs(value)));
-  for (int digits = 1; digits <= kDigitsOf16BitsMax; ++digits) {
-    const double scale = std::pow(10.0, digits - 1 - magnitude);
-    const double shorter = std::round(value * scale) / scale;
-    if (RoundTo(type, shorter) == value) return shorter;
-  }
-  return value;
-}
-
 FloatType NarrowestTypeOf(Value array) {
   for (const FloatType type : {FloatType::kFp16, FloatType::kBf16, FloatType::kFp32}) {
     bool fits = true;
@@ -79,12 +51,11 @@ FloatType NarrowestTypeOf(Value array) {
   return FloatType::kFp64;
 }
 
-// Redis rounds the numbers with which an array begins. Any other element ends that, and widens those numbers to 64 bits.
+// Redis rounds the numbers with which an array begins. Any other element ends that.
 std::optional<std::string> TextWithFloatArrays(const Document& document, FloatType type) {
   struct Level {
     Items items;
     bool rounds;
-    bool keeps_type;
     bool is_first = true;
   };
   std::string text;
@@ -93,7 +64,7 @@ std::optional<std::string> TextWithFloatArrays(const Document& document, FloatTy
     if (!value.IsContainer()) return Print(value, document.keys(), {}, &text);
     const bool is_array = value.kind() == Kind::kArray;
     text += is_array ? '[' : '{';
-    levels.push_back({Items(value), is_array, is_array && HoldsOnlyNumbers(value)});
+    levels.push_back({Items(value), is_array});
   };
   print(document.root());
   while (!levels.empty()) {
@@ -117,7 +88,7 @@ std::optional<std::string> TextWithFloatArrays(const Document& document, FloatTy
     }
     const double rounded = RoundTo(type, item.Double());
     if (std::isinf(rounded)) return std::nullopt;
-    PrintDouble(level.keeps_type ? ShortestIn(type, rounded) : rounded, &text);
+    PrintDouble(rounded, &text);
   }
   return text;
 }

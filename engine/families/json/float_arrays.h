@@ -1,6 +1,6 @@
 #pragma once
 // Since 8.4, Redis' module keeps an array of numbers in the narrowest type that holds them all. With `JSON.SET ... FPHA` it rounds them to a
-// type. norn keeps numbers as text, so it stores the digits that Redis prints for them.
+// type. norn keeps numbers as text, so it stores the digits of the exact double of each.
 
 #include <cstdint>
 #include <optional>
@@ -18,8 +18,6 @@ std::optional<FloatType> ParseFloatType(std::string_view name);
 
 // Returns the nearest value of the type, or an infinity.
 double RoundTo(FloatType type, double value);
-// Returns the number with the fewest digits that rounds to `value`. Requires a finite value of the type.
-double ShortestIn(FloatType type, double value);
 
 // Returns the narrowest type in which Redis may keep the array. That is kFp64 if it has an integer, or anything but a number.
 FloatType NarrowestTypeOf(Value array);

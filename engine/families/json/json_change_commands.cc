@@ -8,12 +8,13 @@
 #include "engine/command/module_replies.h"
 #include "engine/families/json/json_access.h"
 #include "engine/families/json/json_handlers.h"
+#include "engine/families/json/printer.h"
 #include "engine/families/json/redis_writes.h"
 
 namespace norn::json {
 namespace {
 
-// As replies have numbers, and documents those that are no integers.
+// Valkey: prints a computed number with 17 digits.
 std::string DoubleText(double value) {
   char text[32];
   const int size = std::snprintf(text, sizeof(text), "%.17g", value);
@@ -45,13 +46,25 @@ std::optional<Number> ReadNumber(std::string_view text) {
   return number;
 }
 
-std::string Pack(const Number& number) {
+// Returns the text with which a computed number is stored. In Redis, a double keeps its fraction.
+std::string StoredText(const Number& number, bool as_redis) {
+  if (number.is_integer) return std::to_string(number.integer);
+  if (!as_redis) return DoubleText(number.value);
+  std::string text;
+  PrintDouble(number.value, &text);
+  return text;
+}
+
+// Valkey: replies -0 for a product of 0 and a negative number, although it stores 0.
+std::string RepliedText(const Number& number, bool as_redis) {
+  return !as_redis && number.value == 0 ? DoubleText(number.value) : StoredText(number, as_redis);
+}
+
+// Packs the number as the parser does, so that a save and a load do not change its type.
+std::string Pack(std::string_view text) {
   std::string packed;
-  if (number.is_integer) {
-    AppendInteger(&packed, number.integer);
-  } else if (const std::string text = DoubleText(number.value);
-             const std::optional<int64_t> integer = ParseInt64(text)) {
-    AppendInteger(&packed, *integer);  // what it would be once it was saved and loaded
+  if (const std::optional<int64_t> integer = ParseInt64(text)) {
+    AppendInteger(&packed, *integer);
   } else {
     AppendNumber(&packed, text);
   }
@@ -75,6 +88,60 @@ Number Product(const Number& a, const Number& b) {
   return product;
 }
 
+struct Operation {
+  // Computes as valkey-json does. Replicas and the AOF repeat a command with this function.
+  Number (*as_valkey)(const Number& a, const Number& b);
+  // Computes with integers. Returns true after an overflow.
+  bool (*overflows)(int64_t a, int64_t b, int64_t* result);
+  ErrorText overflow_error;
+  std::string_view event;
+};
+
+constexpr Operation kAddition = {
+    Sum, [](int64_t a, int64_t b, int64_t* sum) { return __builtin_add_overflow(a, b, sum); },
+    kAdditionOverflow, "json.numincrby"};
+constexpr Operation kMultiplication = {
+    Product,
+    [](int64_t a, int64_t b, int64_t* product) { return __builtin_mul_overflow(a, b, product); },
+    kMultiplicationOverflow, "json.nummultby"};
+
+// Returns the result for this session, or nullopt after an overflow. For a client, two integers give
+// the exact integer. Beyond 64 bits, Redis fails and valkey-json gives a double.
+std::optional<Number> Compute(const CommandContext& c, const Operation& operation, const Number& a,
+                              const Number& b) {
+  Number result = operation.as_valkey(a, b);
+  if (std::isinf(result.value)) return std::nullopt;
+  if (c.session.from_primary) return result;
+  const bool are_integers = a.is_integer && b.is_integer;
+  if (int64_t exact = 0; are_integers && !operation.overflows(a.integer, b.integer, &exact)) {
+    return Number{true, exact, result.value};
+  }
+  if (!WritesAsRedis(c)) return result;
+  if (are_integers) return std::nullopt;
+  result.is_integer = false;
+  return result;
+}
+
+// Propagates the stored numbers in place of a command that would give a replica other numbers.
+void PropagateNumbers(CommandContext& c, const Targets& targets,
+                      const std::vector<Number>& numbers) {
+  const Key& key = targets.key.key;
+  const Document& document = *kDocuments.Find(c.DbFor(key).FindAny(key));
+  ExactPaths paths;
+  std::vector<std::string> texts;
+  for (size_t i = 0; i < numbers.size(); ++i) {
+    if (!targets.wanted[i]) continue;
+    // JSON.SET of the root would remove the key's TTL.
+    if (targets.places[i].empty() || !paths.Add(document, c.word(1), targets.places[i])) {
+      return PropagateDocument(c, key);
+    }
+    texts.push_back(StoredText(numbers[i], WritesAsRedis(c)));
+  }
+  for (size_t i = 0; i < texts.size(); ++i) {
+    c.effect.Instead({"JSON.SET", c.word(1), paths.paths()[i], texts[i]});
+  }
+}
+
 void ReplyNumberArray(CommandContext& c, const Targets& targets,
                       const std::vector<Number>& numbers) {
   c.reply.Array(numbers.size());
@@ -91,43 +158,52 @@ void ReplyNumberArray(CommandContext& c, const Targets& targets,
 // Replies what came out: the last number of a legacy path, an array as JSON text otherwise.
 void ReplyNumbers(CommandContext& c, const Targets& targets, const std::vector<Number>& numbers) {
   if (WantsRedisResp3(c)) return ReplyNumberArray(c, targets, numbers);
+  const bool as_redis = WritesAsRedis(c);
   std::string text;
   for (size_t i = 0; i < numbers.size(); ++i) {
     if (targets.legacy) {
-      if (targets.wanted[i]) text = DoubleText(numbers[i].value);
+      if (targets.wanted[i]) text = RepliedText(numbers[i], as_redis);
       continue;
     }
     text += i == 0 ? "" : ",";
-    text += targets.wanted[i] ? DoubleText(numbers[i].value) : "null";
+    text += targets.wanted[i] ? RepliedText(numbers[i], as_redis) : "null";
   }
   c.reply.Bulk(targets.legacy ? text : "[" + text + "]");
 }
 
-void ChangeNumbers(CommandContext& c, Number (*operation)(const Number& a, const Number& b),
-                   ErrorText overflow, std::string_view event) {
+void ChangeNumbers(CommandContext& c, const Operation& operation) {
   if (RanAsInRedis(c)) return;
   const std::optional<Number> operand = ReadNumber(c.word(3));
   if (!operand) return c.reply.Error(kValueNotNumber);
   const std::optional<Targets> targets = FindTargets(c, c.word(2), kWantedNumber);
   if (!targets) return;
+  const bool as_redis = WritesAsRedis(c);
   std::vector<Number> numbers;
+  bool is_repeatable = true;
   for (size_t i = 0; i < targets->places.size(); ++i) {
     numbers.emplace_back();
     if (!targets->wanted[i]) continue;
-    const Value old = targets->key.document->Find(targets->places[i]);
-    numbers.back() = operation(NumberOf(old), *operand);
-    if (std::isinf(numbers.back().value)) return c.reply.Error(overflow);
+    const Number old = NumberOf(targets->key.document->Find(targets->places[i]));
+    const std::optional<Number> number = Compute(c, operation, old, *operand);
+    if (!number) return c.reply.Error(operation.overflow_error);
+    numbers.back() = *number;
+    is_repeatable &=
+        StoredText(*number, as_redis) == StoredText(operation.as_valkey(old, *operand), false);
   }
-  Change(c, targets->key, event, [&](Document& document) {
+  Change(c, targets->key, operation.event, [&](Document& document) {
     bool changed = false;
     for (size_t i = 0; i < numbers.size(); ++i) {
       if (!targets->wanted[i]) continue;
-      document.Replace(targets->places[i], Pack(numbers[i]));
+      document.Replace(targets->places[i], Pack(StoredText(numbers[i], as_redis)));
       changed = true;
     }
     return changed;
   });
-  PropagateAtExactPaths(c, *targets);
+  if (is_repeatable) {
+    PropagateAtExactPaths(c, *targets);
+  } else if (c.effect.wanted()) {
+    PropagateNumbers(c, *targets, numbers);
+  }
   ReplyNumbers(c, *targets, numbers);
 }
 
@@ -161,11 +237,9 @@ std::string Cleared(Value value) {
 
 namespace handlers {
 
-void NumIncrBy(CommandContext& c) { ChangeNumbers(c, Sum, kAdditionOverflow, "json.numincrby"); }
+void NumIncrBy(CommandContext& c) { ChangeNumbers(c, kAddition); }
 
-void NumMultBy(CommandContext& c) {
-  ChangeNumbers(c, Product, kMultiplicationOverflow, "json.nummultby");
-}
+void NumMultBy(CommandContext& c) { ChangeNumbers(c, kMultiplication); }
 
 void Toggle(CommandContext& c) {
   if (RanAsInRedis(c)) return;

@@ -161,6 +161,10 @@ TEST_F(JsonCommands, Numbers) {
       {"JSON.GET k", R"(${"i":14,"d":1.5e308,"s":"x"})"},
       {"JSON.SET k .i 9223372036854775807", "+OK"},
       {"JSON.NUMINCRBY k .i 1", "$9.2233720368547758e+18"},
+      {"JSON.SET k .i 9007199254740992", "+OK"},
+      {"JSON.NUMINCRBY k .i 1", "$9007199254740993"},
+      {"JSON.NUMMULTBY k $.i 3", "$[27021597764222979]"},
+      {"JSON.GET k .i", "$27021597764222979"},
   });
 }
 

@@ -29,6 +29,7 @@ inline constexpr ErrorText kValueNotString = "WRONGTYPE Value is not a string";
 inline constexpr ErrorText kValueNotInteger = "WRONGTYPE Value is not an integer";
 inline constexpr ErrorText kCommandSyntax = "SYNTAXERR Command syntax error";
 inline constexpr ErrorText kMultiplicationOverflow = "OVERFLOW Multiplication would overflow";
+inline constexpr ErrorText kBeyondFloatType = "OVERFLOW A number does not fit the type of FPHA";
 inline constexpr ErrorText kAdditionOverflow = "OVERFLOW Addition would overflow";
 inline constexpr ErrorText kOutOfBounds = "OUTOFBOUNDARIES Array index is out of bounds";
 inline constexpr ErrorText kDocumentTooLarge = "LIMIT Document size limit is exceeded";

@@ -7,9 +7,9 @@
 #include "engine/base/arg_cursor.h"
 #include "engine/base/number.h"
 #include "engine/base/plant.h"
-#include "engine/command/inexact_arguments.h"
 #include "engine/command/module_replies.h"
 #include "engine/command/node_control.h"
+#include "engine/families/json/float_arrays.h"
 #include "engine/families/json/json_access.h"
 #include "engine/families/json/json_handlers.h"
 #include "engine/families/json/measure.h"
@@ -257,6 +257,20 @@ bool MergeAt(CommandContext& c, Document& document, const Selector& selector, co
   return changed;
 }
 
+// Returns the text with its arrays of numbers rounded as FPHA asks. Replies the error and returns
+// nullopt if that fails.
+std::optional<std::string> RoundedText(CommandContext& c, std::string_view text,
+                                       std::string_view type_name) {
+  const std::optional<FloatType> type = ParseFloatType(type_name);
+  ErrorText error = kCommandSyntax;
+  if (const std::unique_ptr<Document> value = type ? MakeDocument(c, text, &error) : nullptr) {
+    if (std::optional<std::string> rounded = TextWithFloatArrays(*value, *type)) return rounded;
+    error = kBeyondFloatType;
+  }
+  c.reply.Error(error);
+  return std::nullopt;
+}
+
 }  // namespace
 
 namespace handlers {
@@ -267,13 +281,12 @@ void Set(CommandContext& c) {
   const SetIf set_if = options.Accept("nx")   ? SetIf::kNew
                        : options.Accept("xx") ? SetIf::kThere
                                               : SetIf::kAlways;
-  const bool has_float_type = options.left() == 2 && options.Accept("fpha");
-  if (has_float_type) {
-    const bool known = options.Accept("bf16") || options.Accept("fp16") || options.Accept("fp32") ||
-                       options.Accept("fp64");
-    if (!known) return c.reply.Error(kCommandSyntax);
-    c.node.WarnOnce(Inexact::kFloatArrays);
+  std::optional<std::string> rounded;
+  if (options.left() == 2 && options.Accept("fpha")) {
+    rounded = RoundedText(c, c.word(3), options.Next());
+    if (!rounded) return;
   }
+  const std::string_view text = rounded ? *rounded : c.word(3);
   if (!options.done()) return c.count() > 5 ? ReplyWrongArity(c) : c.reply.Error(kCommandSyntax);
   const std::optional<DocumentKey> key = FindDocumentForWrite(c, 1);
   if (!key) return;
@@ -281,10 +294,10 @@ void Set(CommandContext& c) {
   SetResult result;
   if (!IsRootText(c.word(2))) {
     if (is_new) return c.reply.Error(kNewKeyNotRoot);
-    result = SetWithin(c, *key, c.word(2), c.word(3), set_if, "json.set");
+    result = SetWithin(c, *key, c.word(2), text, set_if, "json.set");
   } else if (set_if != SetIf::kAlways && is_new != (set_if == SetIf::kNew)) {
     result.refused = true;
-  } else if (std::unique_ptr<Document> document = MakeDocument(c, c.word(3), &result.error)) {
+  } else if (std::unique_ptr<Document> document = MakeDocument(c, text, &result.error)) {
     kDocuments.Store(c, key->key, key->entry, std::move(document));
     NotifyJson(c, "json.set", key->key.bytes);
   }
@@ -292,9 +305,13 @@ void Set(CommandContext& c) {
   if (result.refused) return c.reply.Null();
   if (result.exact_paths.needs_document()) PropagateDocument(c, key->key);
   for (const std::string& path : result.exact_paths.paths()) {
-    c.effect.Instead({"JSON.SET", c.word(1), path, c.word(3)});
+    c.effect.Instead({"JSON.SET", c.word(1), path, text});
   }
-  if (has_float_type && result.exact_paths.empty()) c.effect.Instead(c.words.first(c.count() - 2));
+  if (rounded && result.exact_paths.empty()) {
+    std::vector<std::string_view> args(c.words.begin(), c.words.end() - 2);
+    args[3] = text;
+    c.effect.Instead(args);
+  }
   c.reply.Ok();
 }
 

@@ -6,6 +6,7 @@
 
 #include "engine/command/effect_testing.h"
 #include "engine/families/json/json_errors.h"
+#include "engine/families/json/redis_regex.h"
 
 namespace norn {
 namespace {
@@ -72,6 +73,72 @@ TEST_F(RedisPaths, FiltersMatchRegularExpressions) {
                {R"($.t[?(@ =~ "[a-z&&[^t]]")])", json::kUnreadablePattern}});
   Store("[\"" + std::string(100'000, 'a') + "\"]");
   ExpectFound({{R"($[?(@ =~ "^(a*)*(a|aa)+b")])", "[]"}});
+}
+
+TEST(RedisRegexes, ClassesAndBoundariesCoverUnicode) {
+  struct Case {
+    std::string_view pattern;
+    std::string_view matching;
+    std::string_view other;
+  };
+  // clang-format off
+  const Case cases[] = {
+      {R"(^[\s\S]*red)", "é\nred", "Zoë"}, {R"(^[\D]+$)", "Zoë", "Zo٣"}, {R"(^[^\D]+$)", "7٣", "7é"},
+      {R"(^[^\W\d_]+$)", "Zoë", "Zo_"}, {R"(^[a\W]+$)", "a—€", "aë"}, {R"(^[^\S\n]$)", "\u00a0", "\n"},
+      {R"(\bZo\b)", "é Zo—", "Zoë"}, {R"(o\Bë)", "Zoë", "o ë"}, {R"(\b)", "é", "€"}, {R"(\B)", "éé", "é"},
+      {R"((?i)\bÉ\w{2}\b)", "un été", "un étés"}, {R"((?m)^\w$)", "ab\né\nc d", "ab\néé"},
+      {R"(\A(?P<a>\x{e9}|\x41)\p{Greek}\pL.\d\z)", "éλя€1", "éя€1"}, {R"([\d\-z]{2})", "é-z", "éaz"},
+      {R"([[:upper:]\d]\s)", "éA\u2003", "éa "}, {R"(\w{300})", "", "é"}, {R"(\W1)", "\xff" "1", "é1"},
+      {R"([_0 -]\d)", "é-1", "é1"}};
+  // clang-format on
+  json::RedisRegexes regexes;
+  for (const auto& [pattern, matching, other] : cases) {
+    EXPECT_EQ(regexes.Matches(pattern, matching, false), !matching.empty()) << pattern;
+    EXPECT_EQ(regexes.Matches(pattern, other, false), false) << pattern;
+  }
+  EXPECT_EQ(regexes.Matches(R"(\w+|x)", "Zoë", true), true);
+  EXPECT_EQ(regexes.Matches(R"(\w+|x)", "é Zoë", true), false);
+}
+
+TEST(RedisRegexes, AMalformedPatternFailsOnEveryText) {
+  json::RedisRegexes regexes;
+  for (const char* pattern : {R"(\w)(a)", R"([\w)", R"(\w\)", R"([a-\d])", R"(*\w)", R"(\b{start})",
+                              R"([\b]\w)", R"((\w)\1)", R"([\w[a]])"}) {
+    for (const char* text : {"", "a", "é"}) {
+      EXPECT_EQ(regexes.Matches(pattern, text, false), std::nullopt) << pattern;
+    }
+  }
+}
+
+TEST_F(RedisPaths, ArithmeticRepliesTheStoredNumberAndKeepsItsType) {
+  Store(R"({"i":9007199254740992,"d":2.0,"e":1.1,"max":9223372036854775807})");
+  const std::pair<const char*, const char*> cases[] = {
+      {"JSON.NUMINCRBY k $.i 1", "[9007199254740993]"},
+      {"JSON.NUMMULTBY k .i 3", "27021597764222979"},
+      {"JSON.NUMINCRBY k $.d 1", "[3.0]"},
+      {"JSON.NUMMULTBY k $.d 2", "[6.0]"},
+      {"JSON.NUMINCRBY k $.e 1", "[2.1]"},
+      {"JSON.NUMINCRBY k $.* 1", json::kAdditionOverflow.data()}};
+  for (const auto& [line, reply] : cases) EXPECT_EQ(Run(line).text, reply) << line;
+  ExpectFound({{".", R"({"i":27021597764222979,"d":6.0,"e":2.1,"max":9223372036854775807})"}});
+}
+
+TEST_F(RedisPaths, ArithmeticPropagatesTheNumbersThatAReplicaWouldNotCompute) {
+  Store(R"({"i":9007199254740993,"d":2.0,"s":""})");
+  Repeat({{"JSON.NUMINCRBY k $.d 1", R"(JSON.SET k $["d"] 3.0)"},
+          {"JSON.NUMINCRBY k $.d 0.5", "JSON.NUMINCRBY k $.d 0.5"},
+          {"JSON.NUMMULTBY k $.i 3", R"(JSON.SET k $["i"] 27021597764222979)"}});
+  Store("2.0");
+  Run("PEXPIREAT k 17592186044416");
+  TakeEffects();
+  Run("JSON.NUMINCRBY k $ 1");
+  EXPECT_EQ(TakeEffects(), "MULTI; JSON.SET k . 3.0; PEXPIREAT k 17592186044416; EXEC");
+}
+
+TEST_F(RedisPaths, FphaRoundsTheNumbersOfArrays) {
+  Repeat({{"JSON.SET k $ [0.1,199.75] NX FPHA FP16", "JSON.SET k $ [0.0999755859375,199.75] NX"}});
+  EXPECT_EQ(Run("JSON.SET k $ [1e9] FPHA FP16").text, json::kBeyondFloatType);
+  ExpectFound({{".", "[0.0999755859375,199.75]"}});
 }
 
 TEST_F(RedisPaths, FiltersHaveTheExpressionsOfRedis810) {

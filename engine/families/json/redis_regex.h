@@ -1,12 +1,22 @@
 #pragma once
-// The regular expressions of Redis' paths, run by RE2 in linear time. Redis has Rust's syntax, which is nearly the same. Its classes \d, \s
-// and \w cover all of Unicode, so they are spelled out for texts that are not ASCII.
+// The regular expressions of Redis' paths, run by RE2 in linear time. Redis has Rust's syntax,
+// which is nearly the same. But Rust's \d, \s, \w and \b cover all of Unicode, and RE2's only ASCII.
+//
+// A pattern with one of those escapes therefore runs on a marked text, in which each character
+// stands between two copies of an ASCII marker for its class:
+//
+//   text      é    7    !                 pattern   \w        x       \b
+//   marked   _é_  070  -!-                marked    [0_].\C   \Cx\C   \b
+//
+// The classes then test the marker, and RE2's assertions see the markers of the adjacent
+// characters. The translation of a pattern does not depend on the text, so neither does its validity.
 
 #include <map>
 #include <memory>
 #include <optional>
 #include <string>
 #include <string_view>
+#include <utility>
 
 namespace re2 {
 class RE2;
@@ -27,7 +37,16 @@ class RedisRegexes {
   size_t compilations() const { return compilations_; }
 
  private:
-  std::map<std::string, std::unique_ptr<re2::RE2>> compiled_;
+  struct Compiled {
+    std::unique_ptr<re2::RE2> regex;  // null: the pattern is not valid
+    bool is_marked = false;
+  };
+  class Marker;
+
+  const Compiled& Compile(std::string_view pattern, bool whole);
+
+  std::map<std::pair<std::string, bool>, Compiled> compiled_;  // by pattern and `whole`
+  std::unique_ptr<Marker> marker_;                             // created on first use
   size_t compilations_ = 0;
 };
 

@@ -79,19 +79,19 @@ TEST_F(RedisJsonWrites, Arrays) {
 }
 
 TEST_F(RedisJsonWrites, SetAndMerge) {
-  Expect(
-      RedisRelease::k8_8,
-      {{R"({"a":{"x":1},"b":{}})", "JSON.SET k $.*.x 2", R"({"a":{"x":2},"b":{}})"},
-       {R"({"a":{"a":1}})", R"(JSON.SET k $..a '{"a":2}')", R"({"a":{"a":2}})"},
-       {"{}", "JSON.SET k $.a~1b 1 FORMAT JSON NX", R"({"a~1b":1})"},
-       {"", "JSON.SET k $ [0.1234567,1,[0.1234567]] FPHA FP16", "[0.12347412109375,1.0,[0.1235]]"},
-       {"", "JSON.SET k $ [0.123456789] FPHA fp32 NX", "[0.12345679]"},
-       {"", R"(JSON.MERGE k $ '{"a":null}')", R"({"a":null})"},
-       {"{}", R"(JSON.MERGE k $.a '{"b":null}')", R"({"a":{"b":null}})"},
-       {R"({"a":1,"b":2})", "JSON.MERGE k $.a null", R"({"a":null,"b":2})"},
-       {R"({"a":1,"b":2})", R"(JSON.MERGE k $ '{"a":null}' FORMAT JSON)", R"({"b":2})"},
-       {R"({"a":{}})", "JSON.MSET k $.a.b 1 k $.a.b 2 k $.x.y 3", R"({"a":{"b":1}})"},
-       {"{}", "JSON.MSET k $.a {} k $.a.b 1", R"({"a":{}})"}});
+  Expect(RedisRelease::k8_8,
+         {{R"({"a":{"x":1},"b":{}})", "JSON.SET k $.*.x 2", R"({"a":{"x":2},"b":{}})"},
+          {R"({"a":{"a":1}})", R"(JSON.SET k $..a '{"a":2}')", R"({"a":{"a":2}})"},
+          {"{}", "JSON.SET k $.a~1b 1 FORMAT JSON NX", R"({"a~1b":1})"},
+          {"", "JSON.SET k $ [0.1234567,1,[0.1234567]] FPHA FP16",
+           "[0.12347412109375,1.0,[0.12347412109375]]"},
+          {"", "JSON.SET k $ [0.123456789] FPHA fp32 NX", "[0.12345679104328156]"},
+          {"", R"(JSON.MERGE k $ '{"a":null}')", R"({"a":null})"},
+          {"{}", R"(JSON.MERGE k $.a '{"b":null}')", R"({"a":{"b":null}})"},
+          {R"({"a":1,"b":2})", "JSON.MERGE k $.a null", R"({"a":null,"b":2})"},
+          {R"({"a":1,"b":2})", R"(JSON.MERGE k $ '{"a":null}' FORMAT JSON)", R"({"b":2})"},
+          {R"({"a":{}})", "JSON.MSET k $.a.b 1 k $.a.b 2 k $.x.y 3", R"({"a":{"b":1}})"},
+          {"{}", "JSON.MSET k $.a {} k $.a.b 1", R"({"a":{}})"}});
 }
 
 TEST_F(RedisJsonWrites, ANewRootKeepsTheTtl) {
