@@ -1,48 +1,58 @@
-"""What the libraries of search rely on: error texts, dialects, totals, several vectors, and a warning for each inexact argument."""
+"""What the libraries of search rely on: error texts, dialects, totals, several vectors, hints, and arguments that are refused."""
 
 import json
 import os
 import re
+import shlex
 import struct
 import unittest
 
 from endpoints import EndpointCase
 from harness import ROOT, FolderCase, ServerCase, wait_for
 from search_test import ask, flat, keys, pipeline
+from wire import encode
 
 WARNING = "Accepted, but not carried out as written: "
 VECTOR = "TYPE UINT8 DIM 1 DISTANCE_METRIC L2"
-# A command for each row of the manual's table, in its order.
-INEXACT = (
-    "FT.CREATE a SCHEMA x TEXT PHONETIC dm:en",
+# A command for each row of the manual's tables, in their order.
+HINTS = (
     f"FT.CREATE b SCHEMA v VECTOR SVS-VAMANA 6 {VECTOR}",
     f"FT.CREATE c SCHEMA v VECTOR SVS-VAMANA 8 {VECTOR} COMPRESSION LVQ8",
-    "FT.CREATE d SCHEMA v VECTOR FLAT 6 TYPE FLOAT64 DIM 1 DISTANCE_METRIC L2",
     f"FT.CREATE e SCHEMA v VECTOR FLAT 8 {VECTOR} INITIAL_CAP 9",
     f"FT.CREATE f SCHEMA v VECTOR FLAT 8 {VECTOR} M 9",
-    "FT.CREATE g NOHL SCHEMA x TEXT",
+    "FT.CREATE g NOHL PUNCTUATION ,— SCHEMA x TEXT",
     "FT.ALTER g SCHEMA ADD t TAG WITHSUFFIXTRIE",
-    "FT.CREATE h PUNCTUATION é SCHEMA x TEXT",
-    "FT.CREATE i SKIPINITIALSCAN SCHEMA x TEXT",
-    "FT.SYNUPDATE idx group SKIPINITIALSCAN b c",
-    "FT.SEARCH idx b EXPANDER SBSTEM",
-    "FT.AGGREGATE idx b SCORER TFIDF",
     "FT.SEARCH idx '*=>[KNN 1 @v $q BATCH_SIZE 5]' PARAMS 2 q a",
-    "FT.SEARCH idx '@t:{b}=>{$weight: 2}'",
-    "FT.SEARCH idx '(b|c)=>{$slop: 1}'",
-    "FT.AGGREGATE idx * WITHCURSOR MAXIDLE 4000000",
-    "FT.HYBRID idx SEARCH b VSIM @v a VERBATIM",
-    "FT.SPELLCHECK idx b SLOP 1",
     "FT.PROFILE idx SEARCH LIMITED QUERY b",
-    "FT.INFO idx CLUSTER",
-    "FT.CONFIG SET MAXEXPANSIONS 200",
     "TS.CREATE s CHUNK_SIZE 8192 LABELS l v",
-    "TS.ADD s 1 1 TIMESTAMP 2",
     "TS.RANGE s - + EMPTY",
-    "TS.MRANGE - + COUNT 1 COUNT 2 FILTER l=v",
-    "TS.INFO s MORE",
-    "JSON.SET j $ [1.5] FPHA FP16",
 )
+# Each has the name that its error gives.
+ONLY_REPLAYED = (
+    ("FT.CREATE a SCHEMA x TEXT PHONETIC dm:en", "PHONETIC"),
+    ("FT.CREATE d SCHEMA v VECTOR FLAT 6 TYPE FLOAT64 DIM 1 DISTANCE_METRIC L2", "FLOAT64"),
+    ("FT.CREATE h PUNCTUATION é SCHEMA x TEXT", "PUNCTUATION"),
+    ("FT.CREATE i SKIPINITIALSCAN SCHEMA x TEXT", "SKIPINITIALSCAN"),
+    ("FT.SYNUPDATE idx group SKIPINITIALSCAN b c", "SKIPINITIALSCAN"),
+    ("TS.ADD t 1 1 TIMESTAMP 2", "TIMESTAMP"),
+    ("TS.CREATE u RETENTION 1 RETENTION 2", "RETENTION"),
+)
+REFUSED = (
+    *ONLY_REPLAYED,
+    ("FT.ALTER idx SKIPINITIALSCAN SCHEMA ADD y TEXT", "SKIPINITIALSCAN"),
+    ("FT.ALTER idx SCHEMA ADD y TEXT PHONETIC dm:en", "PHONETIC"),
+    ("FT.SEARCH idx 'b=>{$phonetic: true}'", "$phonetic"),
+    ("FT.SEARCH idx '@t:{b}=>{$weight: 2}'", "$weight"),
+    ("FT.AGGREGATE idx * WITHCURSOR MAXIDLE 4000000", "MAXIDLE"),
+    ("FT.HYBRID idx SEARCH b VSIM @v a DIALECT 1", "DIALECT 1"),
+    ("FT.SPELLCHECK idx b SLOP 1", "SLOP"),
+    ("FT.INFO idx CLUSTER", "CLUSTER"),
+    ("FT.CONFIG SET MAXEXPANSIONS 200", "MAXEXPANSIONS"),
+    ("TS.INCRBY t 1 ON_DUPLICATE SUM", "ON_DUPLICATE"),
+    ("TS.MRANGE - + COUNT 1 COUNT 2 FILTER l=v", "COUNT"),
+    ("TS.INFO t MORE", "DEBUG"),
+)
+CREATE = f"FT.CREATE idx SCHEMA x TEXT t TAG v VECTOR HNSW 6 {VECTOR}"
 
 
 def table_of(path, pattern):
@@ -51,17 +61,55 @@ def table_of(path, pattern):
 
 
 class InexactArguments(FolderCase):
-    def test_each_is_in_the_manual_and_logged_once(self):
-        rows = table_of("engine/command/inexact_arguments.h", r'\{Inexact::k\w+, "(.*)", "(.*)"\},$')
-        self.assertEqual(table_of("server/manual/inexact.md", r"^\| (.*) \| (.*) \|$")[1:], rows)
-        self.assertEqual(len(INEXACT), len(rows))
+    def setUp(self):
+        super().setUp()
+        self.rows = table_of("engine/command/inexact_arguments.h", r'\{Inexact::k\w+, "(.*)", "(.*)"\}?,$')
+        self.warnings = [f"{argument}. {effect}" for argument, effect in self.rows]
+
+    def test_each_is_in_the_manual(self):
+        self.assertEqual(len(HINTS) + len(ONLY_REPLAYED), len(self.rows))
+        manual = table_of("server/manual/inexact.md", r"^\| (.*) \| (.*) \|$")
+        self.assertEqual([row for row in manual if row in self.rows], self.rows)
+
+    def test_a_hint_is_accepted_and_logged_once(self):
         server = self.start()
-        ask(server, f"FT.CREATE idx SCHEMA x TEXT t TAG v VECTOR HNSW 6 {VECTOR}")
-        for line in INEXACT:
+        ask(server, CREATE)
+        for line in HINTS:
             self.assertNotIsInstance(ask(server, line), Exception, line)
             ask(server, line)
         self.ends_well(server)
-        self.assertEqual(re.findall(WARNING + "(.*)", server.log()), [f"{argument}. {effect}" for argument, effect in rows])
+        self.assertEqual(re.findall(WARNING + "(.*)", server.log()), self.warnings[:len(HINTS)])
+
+    def test_a_client_is_refused_the_others_by_name(self):
+        server = self.start()
+        ask(server, CREATE)
+        for line, name in REFUSED:
+            error = ask(server, line)
+            self.assertIsInstance(error, Exception, line)
+            self.assertIn(name, str(error))
+        self.assertEqual((flat(ask(server, "FT._LIST")), ask(server, "FT.SYNDUMP idx"), ask(server, "DBSIZE")), ("idx", [], 0))
+        self.assertNotIn(WARNING, server.log())
+
+    def test_an_unknown_option_is_refused_whether_or_not_the_series_exists(self):
+        server = self.start()
+        for time in (1, 2):
+            self.assertIn("ON_DUPLICTE", str(ask(server, f"TS.ADD s {time} 1 ON_DUPLICTE SUM")))
+            self.assertEqual(ask(server, f"TS.ADD s {time} 1 RETENTION 9 UNCOMPRESSED IGNORE 0 0 LABELS a b DUPLICATE_POLICY SUM"), time)
+
+    def test_an_aof_and_a_snapshot_with_them_load_and_their_indexes_can_be_altered(self):
+        os.mkdir(self.path("appendonlydir"))
+        with open(self.path("appendonlydir", "appendonly.aof.manifest"), "wb") as file:
+            file.write(b"file appendonly.aof.1.base.aof seq 1 type b\n")
+        with open(self.path("appendonlydir", "appendonly.aof.1.base.aof"), "wb") as file:
+            file.writelines(encode(shlex.split(line)) for line in (CREATE, *(line for line, _ in ONLY_REPLAYED)))
+        server = self.start({"appendonly": "yes"})
+        self.assertEqual(ask(server, "DEBUG RELOAD"), "OK")
+        self.assertEqual((len(ask(server, "FT._LIST")), ask(server, "DBSIZE")), (5, 2))
+        for name in "adhi":
+            self.assertEqual(ask(server, f"FT.ALTER {name} SCHEMA ADD n NUMERIC"), "OK")
+        self.assertIn("already exists", str(ask(server, ONLY_REPLAYED[1][0])))
+        self.ends_well(server)
+        self.assertEqual(re.findall(WARNING + "(.*)", server.log()), self.warnings[len(HINTS):])
 
 
 class OneServer(ServerCase):
@@ -110,7 +158,7 @@ class AcrossACluster(EndpointCase):
         primaries, front = [self.member() for _ in range(2)], self.member()
         self.form(primaries, others=[front])
         writer = self.connect(front)
-        ask(writer, "FT.CREATE idx SCHEMA x TEXT y TEXT PHONETIC dm:en n NUMERIC")
+        ask(writer, "FT.CREATE idx SCHEMA x TEXT y TEXT n NUMERIC")
         for n in range(40):
             ask(writer, f"HSET d:{n} n {n} " + ("x 'red cat'" if n < 10 else "x red y cat"))
         for open_wire in (primaries[0].wire, lambda: self.connect(primaries[1]), lambda: self.connect(front)):

@@ -17,7 +17,7 @@ CREATE = "FT.CREATE idx PREFIX 1 d: SCHEMA v VECTOR HNSW 10 TYPE FLOAT32 DIM 8 D
 VECTORS = 3000
 FIELD = b"norn-search-graph"
 # Its rebuild takes minutes: each vector is compared with all earlier ones, several times.
-SLOW = "FT.CREATE slow PREFIX 1 s: SKIPINITIALSCAN SCHEMA v VECTOR HNSW 10 TYPE FLOAT32 DIM 256 DISTANCE_METRIC L2 M 64 EF_CONSTRUCTION 4096"
+SLOW = "FT.CREATE slow PREFIX 1 s: SCHEMA v VECTOR HNSW 10 TYPE FLOAT32 DIM 256 DISTANCE_METRIC L2 M 64 EF_CONSTRUCTION 4096"
 
 
 def vector(seed, dimensions=8):
@@ -30,7 +30,7 @@ def rebuilding(server):
 
 
 def begin_slow_rebuild(primary, replica):
-    """A load reads all keys, also for an index that was made without a scan."""
+    """Reloads the replica while the backfill has only begun."""
     pipeline(primary, [("HSET", f"s:{n}", "v", vector(n, 256)) for n in range(12000)])
     assert ask(primary, SLOW) == "OK"
     wait_for(lambda: replica.info("search")["search_number_of_indexes"] == "1" and replica.ask("DBSIZE") == primary.ask("DBSIZE"), "the index")

@@ -139,10 +139,19 @@ class Search(ServerCase):
         wait_for(lambda: info(self.server)["indexing"] == 0, "the backfill is over")
         self.assertEqual(ask(self.server, "FT.SEARCH idx @t:{t0} LIMIT 0 0"), [715])
         self.assertEqual(ask(self.server, "FT.SEARCH idx '@n:[100 699] | @n:[600 1199]' LIMIT 0 0"), [1100])
-        ask(self.server, "FT.CREATE later SKIPINITIALSCAN SCHEMA n NUMERIC")
-        self.assertEqual(keys(self.server, index="later"), [])
         slow = "FT.AGGREGATE idx * TIMEOUT 1 " + "APPLY 'timefmt(@n)' AS a " * 200
         self.refused(self.server, slow, "timeout")
+
+    def test_a_query_waits_for_the_backfill_of_the_fields_that_it_reads(self):
+        fill(self.server, 21_000)
+        for change, query, total in (("FT.CREATE idx SCHEMA n NUMERIC", "*", 21_000), ("FT.ALTER idx SCHEMA ADD t TAG", "@t:{t0}", 3000)):
+            replies = pipeline(self.server, [change.split(), ("FT.SEARCH", "idx", query, "LIMIT", 0, 0)])
+            self.assertEqual(replies, [b"+OK\r\n", b"*1\r\n:%d\r\n" % total])
+        lines = ("MULTI", "FT.ALTER idx SCHEMA ADD t AS u TAG", "FT.SEARCH idx @t:{t0} LIMIT 0 0", "FT.SEARCH idx @u:{t0}", "FT.TAGVALS idx u", "EXEC")
+        with self.server.wire() as wire:
+            _, old, *new = [ask(wire, line) for line in lines][-1]
+        self.assertEqual(old, [3000])
+        self.assertEqual(["does not wait" in str(reply) for reply in new], [True, True])
 
     def test_a_long_query_holds_up_neither_writes_nor_other_queries(self):
         ask(self.server, CREATE + " g GEO")
@@ -174,7 +183,7 @@ class Search(ServerCase):
                          ["OK"] * 3)
         self.assertEqual(flat(ask(self.server, "FT.CONFIG GET *timeout")), "ON_TIMEOUT return TIMEOUT 7")
         self.assertEqual(flat(ask(self.server, "CONFIG GET search.default-timeout-ms")), "search.default-timeout-ms 7")
-        for pair, error in (("TIMEOUT never", "integer"), ("DEFAULT_DIALECT 0", "from 1 to 4"), ("MAXEXPANSIONS 0", "positive"), ("NOGC 1", "Invalid option")):
+        for pair, error in (("TIMEOUT never", "integer"), ("DEFAULT_DIALECT 0", "from 1 to 4"), ("MAXEXPANSIONS 0", "always"), ("NOGC 1", "Invalid option")):
             self.refused(self.server, f"FT.CONFIG SET {pair}", error)
 
     def test_a_profile_surrounds_the_reply_of_its_query(self):

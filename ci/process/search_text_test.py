@@ -52,6 +52,34 @@ class FullText(ServerCase):
         for query, score in (("red|blue", 3), ("cat (blue|red)", 4), ("red|(blue cat cat)", 4), ("blue=>{$weight:2}|red", 4)):
             self.assertEqual(float(self.server.ask("FT.SEARCH", "idx", query, "SCORER", "DISMAX", "WITHSCORES")[2]), score, query)
 
+    def test_the_other_scorers_divide_by_the_norm_and_the_distance_of_the_words(self):
+        ask(self.server, "FT.CREATE idx SCHEMA x TEXT y TEXT WEIGHT 2")
+        for key, fields in (("near", "x 'red cat'"), ("far", "x 'red big big big cat' y fox"), ("other", "x 'blue dog'")):
+            ask(self.server, f"HSET {key} {fields}")
+        bm25 = 2 / (1 + 1.2 * (0.5 + 0.5 * 10 / 3))
+        for scorer, near, far in (("TFIDF", 2, 2 / 3 / 4), ("TFIDF.DOCNORM", 2 / 2, 2 / 7 / 4), ("BM25", bm25, bm25 / 4)):
+            for query in ("red cat", "red|cat", "(red cat) -dog"):
+                reply = ask(self.server, f"FT.SEARCH idx '{query}' SCORER {scorer} WITHSCORES NOCONTENT")
+                self.assertEqual(reply[1::2], [b"near", b"far"])
+                self.assertAlmostEqual(float(reply[2]), near, msg=scorer)
+                self.assertAlmostEqual(float(reply[4]), far, msg=scorer)
+        rows = ask(self.server, "FT.AGGREGATE idx fox SCORER TFIDF ADDSCORES")  # as redis-py sends it
+        self.assertAlmostEqual(float(rows[1][1]), 2 * 2 / 3)
+
+    def test_options_about_words_are_carried_out(self):
+        ask(self.server, "FT.CREATE idx SCHEMA x TEXT v VECTOR FLAT 6 TYPE UINT8 DIM 1 DISTANCE_METRIC L2")
+        ask(self.server, "FT.SYNUPDATE idx group run jog")
+        for key, words in (("a", "run home"), ("b", "running far from home"), ("c", "jog"), ("d", "home run")):
+            ask(self.server, f"HSET {key} x '{words}'")
+        for rest, found in (("run", "abcd"), ("run EXPANDER SBSTEM", "abd"), ("run EXPANDER SYNONYM", "acd"),
+                            ("'(run home | cat dog)=>{$slop: 0}'", "ad"), ("'(run home | cat)=>{$slop: 0; $inorder: true}'", "a"),
+                            ("'the=>{$weight: 2} far'", "b")):
+            self.assertEqual(b"".join(sorted(ask(self.server, f"FT.SEARCH idx {rest} NOCONTENT")[1:])).decode(), found, rest)
+        for options, total in (("", 3), ("VERBATIM", 2), ("SLOP 0", 2), ("INORDER", 2), ("SLOP 0 INORDER", 1)):
+            self.assertEqual(ask(self.server, f"FT.HYBRID idx SEARCH 'run home' VSIM @v a {options}")[1], total, options)
+        late = ask(self.server, "FT.HYBRID idx SEARCH far YIELD_SCORE_AS s VSIM @v a SCORER DISMAX")
+        self.assertEqual(late[3][0][-2:], [b"s", b"1"])
+
     def test_text_that_is_not_sortable_is_sorted_by_its_keys(self):
         ask(self.server, "FT.CREATE idx SCHEMA x AS plain TEXT x AS kept TEXT SORTABLE n NUMERIC")
         pipeline(self.server, [("HSET", f"d:{n}", "n", n, *(("x", f"{'aA'[n % 2]} {n * 7 % 1000}") if n % 9 else ())) for n in range(6000)])

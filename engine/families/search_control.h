@@ -60,10 +60,10 @@ class SearchControl {
   // NotFound: the index was dropped. Parks.
   virtual absl::Status Read(const search::CatalogEntry& entry, HeldTokens held,
                             absl::FunctionRef<void(const View&)> read) = 0;
-  // Helps to fill an index that was loaded with the data or defined by the cluster, until it is complete or the pace stops.
+  // Helps to fill an index, until its first `fields` fields are complete or the pace stops.
   // ResourceExhausted: it waits for memory. Parks.
-  virtual absl::Status AwaitRebuild(const search::CatalogEntry& entry, HeldTokens held,
-                                    search::Pace& pace) = 0;
+  virtual absl::Status AwaitRebuild(const search::CatalogEntry& entry, size_t fields,
+                                    HeldTokens held, search::Pace& pace) = 0;
 
   // Reads these keys into the index again, without the fields of hashes that have expired by then. Returns false if the index was
   // dropped. Parks.

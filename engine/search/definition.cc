@@ -234,6 +234,16 @@ void ParseSchemaItem(Args& args, Definition& definition, FieldNames& names) {
   AddSynonyms(args, definition, group, args.Counted("__SYNONYMS"));
 }
 
+// Unicode alone decides which characters beyond ASCII separate words.
+bool CanAllSeparate(std::string_view characters) {
+  while (!characters.empty()) {
+    const text::Char next = text::FirstChar(characters);
+    if (next.code >= 0x80 && text::ClassOf(next.code) != text::CharClass::kSeparator) return false;
+    characters.remove_prefix(next.bytes);
+  }
+  return true;
+}
+
 // Returns false if the next argument is no option about text.
 bool ParseTextOption(Args& args, Definition& definition) {
   if (args.Accept("language")) {
@@ -252,9 +262,7 @@ bool ParseTextOption(Args& args, Definition& definition) {
     definition.text.stem_chars_min = static_cast<size_t>(args.Integer("MINSTEMSIZE", 0, INT32_MAX));
   } else if (args.Accept("punctuation")) {
     definition.punctuation = args.Text("PUNCTUATION");
-    if (std::ranges::any_of(*definition.punctuation, [](char c) { return (c & 0x80) != 0; })) {
-      args.inexact().Add(Inexact::kPunctuation);
-    }
+    if (!CanAllSeparate(*definition.punctuation)) args.inexact().Add(Inexact::kPunctuation);
   } else if (args.Accept("nostem")) {
     definition.no_stem = true;
   } else if (args.Accept("nooffsets") || args.Accept("nohl") || args.Accept("nofields") ||
@@ -351,10 +359,9 @@ absl::StatusOr<Definition> WithFields(const Definition& definition,
   Definition alone = definition;
   FieldNames names;
   for (const Field& field : definition.fields) names.insert(field.name);
-  for (Args args(added); !args.done();) {
-    ParseField(args, alone, names);
-    if (!args.status().ok()) return args.status();
-  }
+  Args args(added);
+  while (!args.done()) ParseField(args, alone, names);
+  if (!args.status().ok()) return args.status();
   // A restart parses all arguments in one go, where a field named like an option would change the field before it.
   const std::vector<std::string> before = definition.args.ToVector();
   std::vector<std::string_view> all(before.begin(), before.end());
@@ -363,6 +370,7 @@ absl::StatusOr<Definition> WithFields(const Definition& definition,
   const size_t first = definition.fields.size();
   if (joined.ok() && joined->fields.size() == alone.fields.size() && first < alone.fields.size() &&
       joined->fields[first].identifier == alone.fields[first].identifier) {
+    joined->inexact = args.inexact();
     return joined;
   }
   return absl::InvalidArgumentError("SCHEMA ADD needs a field whose name is not that of an option");

@@ -65,7 +65,7 @@ struct Definition {
   text::IndexOptions text;  // follows from the above
   text::Synonyms synonyms;
   std::vector<Field> fields;
-  InexactSet inexact;
+  InexactSet inexact;  // of the last FT.CREATE or FT.ALTER
   // The portable arguments (args.h) of an FT.CREATE that makes this definition, from the name on. Snapshots store them. Later commands only append:
   // FT.ALTER its fields, and FT.SYNUPDATE an item "__SYNONYMS group count term...".
   SharedList<std::string> args;

@@ -42,6 +42,21 @@ void SetDefaultNearness(Condition& condition, text::Nearness nearness) {
   if (condition.kind == Condition::Kind::kAnd && !condition.nearness) condition.nearness = nearness;
 }
 
+// Gives the nearness to the outermost intersections within `condition` that have none of their own.
+void SetNearnessOfGroups(Condition& condition, text::Nearness nearness) {
+  if (condition.kind != Condition::Kind::kAnd) {
+    for (Condition& child : condition.children) SetNearnessOfGroups(child, nearness);
+  } else if (!condition.nearness) {
+    condition.nearness = nearness;
+  }
+}
+
+size_t LastFieldOf(const Condition& condition) {
+  size_t last = condition.field;
+  for (const Condition& child : condition.children) last = std::max(last, LastFieldOf(child));
+  return last;
+}
+
 class QueryParser {
  public:
   QueryParser(std::string_view text, const Definition& definition, const Params& params,
@@ -68,6 +83,7 @@ class QueryParser {
     VectorClause* clause = nullptr;
     Condition* condition = nullptr;
     size_t first_term = 0;
+    bool has_text = false;  // even if all of its words are stop words
   };
 
   void Refuse(const std::string& message) { in_.Fail(absl::InvalidArgumentError(message)); }
@@ -97,6 +113,7 @@ class QueryParser {
     }
     ++depth_;
     const size_t first_term = query_.terms.size();
+    const size_t texts_before = texts_read_;
     Condition condition;
     if (in_.Accept("-")) {
       condition = Not();
@@ -109,7 +126,7 @@ class QueryParser {
       condition = Atom();
       VectorClause* const clause =
           condition.kind == Kind::kNear ? &query_.vectors[condition.clause] : nullptr;
-      Attributes({clause, &condition, first_term});
+      Attributes({clause, &condition, first_term, texts_read_ > texts_before});
     }
     --depth_;
     return condition;
@@ -139,7 +156,10 @@ class QueryParser {
       }
       return missing;
     }
-    return group_field_ ? ValueOf(*group_field_) : words_.Read();
+    if (group_field_) return ValueOf(*group_field_);
+    Condition text = words_.Read();
+    if (text.kind != Kind::kAll) ++texts_read_;
+    return text;
   }
 
   // Without a parenthesis it is a word like any other.
@@ -393,14 +413,28 @@ class QueryParser {
     if (!in_.Sees("=>") || !Trimmed(in_.rest().substr(2)).starts_with('{')) return;
     in_.Expect("=>");
     in_.Expect("{");
+    text::Nearness nearness;
+    if (subject.condition != nullptr) nearness = subject.condition->nearness.value_or(nearness);
     while (in_.Accept("$")) {
       const std::string option = in_.Name();
       in_.Expect(":");
       const std::string_view value = Word();
-      if (!SetTextOption(option, value, subject)) SetOption(option, value, subject.clause);
+      if (!SetTextOption(option, value, subject, &nearness))
+        SetOption(option, value, subject.clause);
       in_.Accept(";");
     }
     in_.Expect("}");
+    if (!nearness.in_order && nearness.slop == UINT32_MAX) return;
+    subject.condition->nearness.reset();
+    SetNearnessOfGroups(*subject.condition, nearness);
+  }
+
+  // A clause without words adds nothing to a score, which is right for a weight of 0. 1 is the default.
+  void CheckWeightWithoutWords(std::string_view value) {
+    if (const double weight = ToNumber(value); weight == 0 || weight == 1) return;
+    Refuse(
+        "$weight needs a clause with words, because only words score: leave it out, or rank with "
+        "APPLY and SORTBY");
   }
 
   bool ToFlag(std::string_view word) {
@@ -409,26 +443,22 @@ class QueryParser {
   }
 
   // Returns false if the option is not about text.
-  bool SetTextOption(const std::string& option, std::string_view value, const Subject& subject) {
+  bool SetTextOption(const std::string& option, std::string_view value, const Subject& subject,
+                     text::Nearness* nearness) {
     if (subject.condition == nullptr) return false;
     if (WordIs(option, "weight")) {
       const double weight = ToNumber(value);
-      if (TermsFrom(subject.first_term).empty()) query_.inexact.Add(Inexact::kWeight);
+      if (!subject.has_text) CheckWeightWithoutWords(value);
       for (text::Term& term : TermsFrom(subject.first_term)) {
         term.weight *= weight;
         if (!(weight >= 0 && term.weight <= kTermWeightMax)) Refuse("$weight is out of range");
       }
-    } else if (WordIs(option, "slop") || WordIs(option, "inorder")) {
-      text::Nearness nearness = subject.condition->nearness.value_or(text::Nearness());
-      if (WordIs(option, "slop")) nearness.slop = static_cast<uint32_t>(ToCount(value, "$slop"));
-      if (WordIs(option, "inorder")) nearness.in_order = ToFlag(value);
-      const bool constrains = nearness.in_order || nearness.slop != UINT32_MAX;
-      if (subject.condition->kind == Kind::kAnd && constrains)
-        subject.condition->nearness = nearness;
-      if (subject.condition->kind == Kind::kOr && constrains)
-        query_.inexact.Add(Inexact::kSlopOfUnion);
+    } else if (WordIs(option, "slop")) {
+      nearness->slop = static_cast<uint32_t>(ToCount(value, "$slop"));
+    } else if (WordIs(option, "inorder")) {
+      nearness->in_order = ToFlag(value);
     } else if (WordIs(option, "phonetic")) {
-      if (ToFlag(value)) query_.inexact.Add(Inexact::kPhonetic);
+      if (ToFlag(value)) Refuse("$phonetic is not supported: use a fuzzy word such as %word%");
     } else {
       return false;
     }
@@ -437,7 +467,7 @@ class QueryParser {
 
   void SetOption(const std::string& option, std::string_view value, VectorClause* clause) {
     if (value.empty()) return in_.Fail("expected an option and its value");
-    if (WordIs(option, "weight")) return query_.inexact.Add(Inexact::kWeight);
+    if (WordIs(option, "weight")) return CheckWeightWithoutWords(value);
     if (clause == nullptr) return in_.Fail("unknown attribute " + Quoted(option));
     if (WordIs(option, "as") || WordIs(option, "yield_distance_as")) {
       if (definition_.FindField(value))
@@ -466,6 +496,7 @@ class QueryParser {
   WordReader words_;
   std::optional<size_t> group_field_;
   size_t tag_bytes_ = 0;
+  size_t texts_read_ = 0;
   int depth_ = 0;
 };
 
@@ -556,6 +587,15 @@ std::optional<size_t> Query::FindAlias(std::string_view name) const {
     if (!name.empty() && vectors[i].alias == name) return i;
   }
   return std::nullopt;
+}
+
+size_t Query::FieldsNeeded() const {
+  size_t last = LastFieldOf(filter);
+  for (const VectorClause& clause : vectors) last = std::max(last, clause.field);
+  text::FieldSet with_words;
+  for (const text::Term& term : terms) with_words |= term.fields;
+  while ((with_words >> (last + 1)).any()) ++last;
+  return last + 1;
 }
 
 absl::StatusOr<Query> ParseQuery(std::string_view text, const Definition& definition,

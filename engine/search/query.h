@@ -80,11 +80,16 @@ struct Query {
 
   // Returns the clause whose distance has this name.
   std::optional<size_t> FindAlias(std::string_view name) const;
+  // Returns the number of the definition's fields up to the last one that the query reads, at least 1.
+  size_t FieldsNeeded() const;
 };
 
 // The options of a command that decide how its words are read.
 struct WordOptions {
   bool verbatim = false;  // no stems and no synonyms
+  // EXPANDER chooses one of these two.
+  bool stems = true;
+  bool synonyms = true;
   bool keeps_stop_words = false;
   std::optional<text::Language> language = {};
   std::optional<text::FieldSet> fields = {};

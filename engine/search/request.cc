@@ -49,8 +49,9 @@ bool ParseWordOption(Args& args, Scoring& scoring, WordOptions& words) {
   } else if (args.Accept("scorer")) {
     scoring.function = ParseScorer(args);
   } else if (args.Accept("expander")) {
-    if (!args.Accept("default") && !args.AcceptInexact("sbstem", Inexact::kExpander) &&
-        !args.AcceptInexact("synonym", Inexact::kExpander)) {
+    words.synonyms = !args.Accept("sbstem");
+    words.stems = !words.synonyms || !args.Accept("synonym");
+    if (words.stems && words.synonyms && !args.Accept("default")) {
       args.Fail("EXPANDER must be DEFAULT, SBSTEM or SYNONYM");
     }
   } else {
@@ -152,10 +153,13 @@ Source SourceOf(std::string_view name, const Definition& definition, const Query
   return source;
 }
 
-// Returns whether an option says how words match or score.
-bool IsAboutWords(const Request& request, const WordOptions& words) {
-  return words.nearness || words.language ||
-         request.selection.scoring.function != text::ScoreFunction::kBm25;
+// Fails if the next argument is an option that means nothing to FT.SPELLCHECK.
+void RefuseMatchingOption(Args& args) {
+  for (const std::string_view option : {"SLOP", "INORDER", "LANGUAGE", "SCORER", "EXPANDER"}) {
+    if (!WordIs(args.Peek(), Lower(option))) continue;
+    args.Fail(fmt::format(
+        "FT.SPELLCHECK has no {}: leave it out. Each word is looked up as it is spelled", option));
+  }
 }
 
 void AddDistances(Request& request, const Definition& definition) {
@@ -377,14 +381,14 @@ class AggregateParser {
     return Finish();
   }
 
-  absl::StatusOr<AggregateRequest> ParseStages(std::vector<Source> columns, Params* params) {
+  absl::StatusOr<AggregateRequest> ParseStages(std::vector<Source> columns, QueryOptions* options) {
+    text::ScoreFunction& function = request_.selection.scoring.function;
+    function = options->function;
     while (!args_.done()) Option();
-    if (IsAboutWords(request_, words_) || words_.verbatim || words_.keeps_stop_words ||
-        request_.dialect == 1) {
-      args_.inexact().Add(Inexact::kHybridWords);
-    }
+    if (request_.dialect == 1)
+      args_.Fail("FT.HYBRID has no DIALECT 1: write its queries in dialect 2");
     SetDialect(args_, limits_, request_);
-    *params = params_;
+    *options = {params_, words_, function};
     const bool loads =
         request_.whole_document ||
         std::ranges::any_of(written_, [](const Written& some) { return !some.kind; });
@@ -466,9 +470,7 @@ class AggregateParser {
     } else if (request_.with_cursor && args_.Accept("count")) {
       request_.cursor_count = static_cast<size_t>(args_.Integer("COUNT", 1, INT64_MAX));
     } else if (request_.with_cursor && args_.Accept("maxidle")) {
-      const int64_t idle_ms = args_.Integer("MAXIDLE", 1, INT64_MAX);
-      if (idle_ms > kCursorIdleMsMax) args_.inexact().Add(Inexact::kMaxIdle);
-      request_.cursor_idle_ms = std::min(idle_ms, kCursorIdleMsMax);
+      request_.cursor_idle_ms = args_.Integer("MAXIDLE", 1, kCursorIdleMsMax);
     } else if (!ParseSharedOption(args_, request_, params_, words_)) {
       args_.FailUnknown();
     }
@@ -712,6 +714,7 @@ absl::StatusOr<SpellingRequest> ParseSpelling(ArgSpan all, const Definition& def
   Params params;
   WordOptions words{.verbatim = true};
   while (!args.done()) {
+    RefuseMatchingOption(args);
     if (args.Accept("distance")) {
       request.edits = static_cast<uint32_t>(args.Integer("DISTANCE", 1, kEditsMax));
     } else if (args.Accept("terms")) {
@@ -725,15 +728,14 @@ absl::StatusOr<SpellingRequest> ParseSpelling(ArgSpan all, const Definition& def
   if (!args.status().ok()) return args.status();
   absl::Status status = SetQuery(text, args, definition, params, limits, words, request);
   if (!status.ok()) return status;
-  if (IsAboutWords(request, words)) args.inexact().Add(Inexact::kSpellingOption);
   EndRequest(args, request);
   return request;
 }
 
 absl::StatusOr<AggregateRequest> ParseStages(Args& args, const Definition& definition,
                                              const RequestLimits& limits,
-                                             std::vector<Source> columns, Params* params) {
-  return AggregateParser(args, definition, limits).ParseStages(std::move(columns), params);
+                                             std::vector<Source> columns, QueryOptions* options) {
+  return AggregateParser(args, definition, limits).ParseStages(std::move(columns), options);
 }
 
 absl::StatusOr<Query> ParseLimitedQuery(std::string_view text, const Definition& definition,
@@ -752,12 +754,12 @@ absl::StatusOr<Query> ParseLimitedQuery(std::string_view text, const Definition&
 }
 
 text::ScoreFunction ParseScorer(Args& args) {
-  if (args.AcceptInexact("tfidf", Inexact::kScorer)) return text::ScoreFunction::kTfIdf;
-  if (args.AcceptInexact("tfidf.docnorm", Inexact::kScorer))
-    return text::ScoreFunction::kTfIdfByLength;
+  if (args.Accept("tfidf")) return text::ScoreFunction::kTfIdf;
+  if (args.Accept("tfidf.docnorm")) return text::ScoreFunction::kTfIdfByLength;
+  if (args.Accept("bm25")) return text::ScoreFunction::kLegacyBm25;
   if (args.Accept("dismax")) return text::ScoreFunction::kDisMax;
   if (args.Accept("docscore")) return text::ScoreFunction::kDocumentScore;
-  if (!args.Accept("bm25std") && !args.AcceptInexact("bm25", Inexact::kScorer)) {
+  if (!args.Accept("bm25std")) {
     args.Fail("SCORER must be BM25STD, BM25, TFIDF, TFIDF.DOCNORM, DISMAX or DOCSCORE");
   }
   return text::ScoreFunction::kBm25;

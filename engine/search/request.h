@@ -107,10 +107,16 @@ absl::StatusOr<Query> ParseLimitedQuery(std::string_view text, const Definition&
                                         const Params& params, const RequestLimits& limits,
                                         const WordOptions& options = {});
 text::ScoreFunction ParseScorer(Args& args);
+// The options among the stages that apply to the queries before them.
+struct QueryOptions {
+  Params params;
+  WordOptions words;
+  text::ScoreFunction function = text::ScoreFunction::kBm25;
+};
 // Parses the arguments of FT.AGGREGATE behind the query, for rows that begin with these columns. With a LOAD, those whose names begin
-// with "__" are shown only if it names them. Fills `params`.
+// with "__" are shown only if it names them. Adds to `options`.
 absl::StatusOr<AggregateRequest> ParseStages(Args& args, const Definition& definition,
                                              const RequestLimits& limits,
-                                             std::vector<Source> columns, Params* params);
+                                             std::vector<Source> columns, QueryOptions* options);
 
 }  // namespace norn::search

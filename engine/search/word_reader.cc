@@ -176,7 +176,9 @@ Condition WordReader::Word(const std::string& word) {
   text::Term term{.words = {word}};
   if (options_.verbatim) return AddTerm(std::move(term));
   Condition any{.kind = Condition::Kind::kOr};
-  for (std::string& synonym : definition_.synonyms.Of(word)) {
+  std::vector<std::string> synonyms;
+  if (options_.synonyms) synonyms = definition_.synonyms.Of(word);
+  for (std::string& synonym : synonyms) {
     text::Tokenizer tokenizer(*definition_.text.analyzer, synonym);
     if (tokenizer.Next() && tokenizer.word() == synonym) {
       term.words.push_back(std::move(synonym));
@@ -185,6 +187,7 @@ Condition WordReader::Word(const std::string& word) {
     }
   }
   for (const std::string& spelling : term.words) {
+    if (!options_.stems) break;
     term.stems.emplace_back(
         stemmer_.Stem(spelling, options_.language.value_or(definition_.text.language)));
   }

@@ -46,8 +46,6 @@ constexpr Duration kSpreadPeriod = Duration::Seconds(1);
 // restores stored graphs.
 constexpr double kShareOfScan = 0.9;
 
-using Cause = LiveIndex::Backfill::Cause;
-
 struct ChangedKey {
   DbIndex db;
   std::string key;
@@ -339,7 +337,8 @@ void IndexService::Install(search::Catalog catalog, bool rebuilds) {
     const auto before = fields_before.extract(entry.live.get());
     // A definition that has only gained synonyms needs no backfill.
     if (before && before.mapped() == entry.definition->fields.size()) continue;
-    Begin(entry, rebuilds, rebuilds ? 1 + catalog.entries.size() / kIndexesScannedAtOnce : 1);
+    Begin(entry, before ? before.mapped() : 0, rebuilds,
+          rebuilds ? 1 + catalog.entries.size() / kIndexesScannedAtOnce : 1);
   }
   std::vector<std::shared_ptr<LiveIndex>> dropped;
   for (const search::CatalogEntry& before : catalog_->entries) {
@@ -357,15 +356,13 @@ void IndexService::Install(search::Catalog catalog, bool rebuilds) {
   WakeWorker(std::move(dropped));
 }
 
-// Creates the index of a new catalog entry, or extends an index to a new definition, and starts the
-// backfill. The limits of the initial scan are divided by `sharers`. Requires all partition locks.
-void IndexService::Begin(search::CatalogEntry& entry, bool rebuilds, size_t sharers) {
+// Creates the index of a new catalog entry, or extends an index of `old_fields` fields to a new
+// definition, and starts the backfill. The limits of the initial scan are divided by `sharers`.
+// Requires all partition locks.
+void IndexService::Begin(search::CatalogEntry& entry, size_t old_fields, bool rebuilds,
+                         size_t sharers) {
   const uint32_t shard_count = first_.shard_count;
-  Cause cause = rebuilds ? Cause::kLoad : Cause::kCommand;
   if (entry.live == nullptr) {
-    // In a cluster, other shards may have had this index for a long time, so queries must wait for
-    // the backfill here.
-    if (!rebuilds && first_.slot_rules) cause = Cause::kCluster;
     const search::Index::Settings settings{
         .by_slot = first_.slot_rules,
         .level_seed = NORN_PLANTED("search-graph") ? first_.key_map.hash_seed : 0,
@@ -385,9 +382,11 @@ void IndexService::Begin(search::CatalogEntry& entry, bool rebuilds, size_t shar
     return entry.live->Queue({entry.definition});
   }
   LiveIndex::Backfill& backfill = entry.live->backfill();
-  if (NORN_PLANTED("search-unawaited")) cause = rebuilds ? Cause::kCommand : cause;
-  if (backfill.progress.done && (rebuilds || !entry.live->IsRebuilding()))
-    StoreWord(executor_, &backfill.cause, cause);
+  if (NORN_PLANTED("search-unawaited")) old_fields = rebuilds ? SIZE_MAX : old_fields;
+  if (backfill.progress.done && (rebuilds || !entry.live->IsRebuilding())) {
+    StoreWord(executor_, &backfill.is_load, rebuilds ? 1 : 0);
+    StoreWord(executor_, &backfill.complete_fields, old_fields);
+  }
   StoreWord(executor_, &backfill.partition, 0);
   backfill.cursor = 0;
   backfill.progress = {.done = false};
@@ -495,11 +494,11 @@ bool IndexService::RestoreSome(const search::CatalogEntry& entry) {
   return entry.live->IsRebuilding();
 }
 
-absl::Status IndexService::AwaitRebuild(const search::CatalogEntry& entry, HeldTokens held,
-                                        search::Pace& pace) {
+absl::Status IndexService::AwaitRebuild(const search::CatalogEntry& entry, size_t fields,
+                                        HeldTokens held, search::Pace& pace) {
   if (entry.live == nullptr) return absl::OkStatus();
   LiveIndex::Backfill& backfill = entry.live->backfill();
-  if (LoadWord(executor_, &backfill.cause) == Cause::kCommand) return absl::OkStatus();
+  if (fields <= LoadWord(executor_, &backfill.complete_fields)) return absl::OkStatus();
   const auto is_full = [this] {
     const uint64_t bytes_max = backfill_bytes_max_.Load(executor_);
     return bytes_max != 0 && first_.memory->NodeBytes(executor_) > bytes_max;
@@ -553,7 +552,7 @@ void IndexService::Work() {
     backfill_bytes_max_.Store(executor_, BackfillBytesMax(first_.options()));
     for (const search::CatalogEntry& entry : catalog->entries) {
       LiveIndex::Backfill& backfill = entry.live->backfill();
-      const bool paused = IsOutOfMemory(LoadWord(executor_, &backfill.cause) == Cause::kLoad);
+      const bool paused = IsOutOfMemory(LoadWord(executor_, &backfill.is_load) != 0);
       rebuild_paused |= paused && entry.live->IsRebuilding();
       StoreWord(executor_, &backfill.paused, paused ? 1 : 0);
       const bool worked =

@@ -106,7 +106,7 @@ class IndexService final : public SearchControl {
   void ReplaceCatalog(search::Catalog catalog) override { Install(std::move(catalog), false); }
   absl::Status Read(const search::CatalogEntry& entry, HeldTokens held,
                     absl::FunctionRef<void(const View&)> read) override;
-  absl::Status AwaitRebuild(const search::CatalogEntry& entry, HeldTokens held,
+  absl::Status AwaitRebuild(const search::CatalogEntry& entry, size_t fields, HeldTokens held,
                             search::Pace& pace) override;
   bool Review(const search::CatalogEntry& entry, HeldTokens held, std::span<const std::string> keys,
               int64_t expired_up_to_ms) override;
@@ -123,7 +123,7 @@ class IndexService final : public SearchControl {
   Local& Here();
   void WithLock(uint32_t partition, HeldTokens held, absl::FunctionRef<void()> work);
   void Install(search::Catalog catalog, bool rebuilds);
-  void Begin(search::CatalogEntry& entry, bool rebuilds, size_t sharers);
+  void Begin(search::CatalogEntry& entry, size_t old_fields, bool rebuilds, size_t sharers);
   size_t ScanSome(const search::CatalogEntry& entry, uint32_t partition);
   bool RestoreSome(const search::CatalogEntry& entry);
   bool BackfillSome(LiveIndex& live, HeldTokens held);

@@ -107,18 +107,16 @@ class LiveIndex {
   // The state of the backfill, which scans the keys that existed before the index, one partition at
   // a time.
   struct Backfill {
-    // The event that started the backfill: a command on this node, the load of a dataset, or the
-    // creation of the index in a sharded cluster. Queries wait for the backfill unless the cause is
-    // kCommand.
-    enum Cause : uint8_t { kCommand, kLoad, kCluster };
-
     // The partition that is being scanned, or the number of partitions when the scan is done.
     env::SharedWord partition;
     // The lock of the partition that is being scanned guards `cursor` and `progress`.
     uint64_t cursor = 0;
     Progress progress;
-    env::SharedWord paused;  // 1 while the backfill is paused for lack of memory
-    env::SharedWord cause;   // holds a Cause
+    env::SharedWord paused;   // 1 while the backfill is paused for lack of memory
+    env::SharedWord is_load;  // 1 if the load of a dataset started the backfill
+    // The number of fields that were complete before FT.ALTER started the backfill. A query that
+    // reads only those does not wait.
+    env::SharedWord complete_fields;
   };
   Backfill& backfill() { return backfill_; }
 

@@ -215,7 +215,7 @@ void FtInfo(CommandContext& c) {
     } else if (args.Accept("allshards")) {
       request.partial = false;
     } else if (args.Accept("cluster")) {
-      c.node.WarnOnce(Inexact::kInfoOfCluster);
+      return search::ReplyError(c, "CLUSTER is not supported: use PRIMARY, or LOCAL at each node");
     } else if (!args.Accept("primary") && !args.Accept("consistent") &&
                !args.Accept("inconsistent")) {
       args.FailUnknown();

@@ -45,6 +45,17 @@ bool IsUsable(CommandContext& c, const absl::StatusOr<search::Definition>& defin
   return true;
 }
 
+// Replies the error and returns false if a client has used an argument that norn cannot carry out.
+bool AdmitsInexact(CommandContext& c, InexactSet used) {
+  if (const std::string_view refusal = RefusalOf(used);
+      !refusal.empty() && !c.session.from_primary) {
+    search::ReplyError(c, refusal);
+    return false;
+  }
+  c.node.WarnOnce(used);
+  return true;
+}
+
 // Redis propagates forms that do nothing where their change is there already. Replies and returns true for such a command.
 bool SkipsAsInRedis(CommandContext& c, bool is_there) {
   if (c.session.redis == nullptr || !is_there) return false;
@@ -107,7 +118,7 @@ void CreateIndex(CommandContext& c) {
       catalog.entries.size() >= static_cast<size_t>(c.options.search_max_indexes)) {
     return search::ReplyError(c, "The number of indexes has reached search.max-indexes");
   }
-  c.node.WarnOnce(definition->inexact);
+  if (!AdmitsInexact(c, definition->inexact)) return;
   PropagatePortably(c, *indexes, 1, *definition, 0);
   catalog.entries.push_back(
       {.db = c.session.db,
@@ -137,7 +148,7 @@ void AlterIndex(CommandContext& c) {
   if (!IsUsable(c, definition)) return;
   definition->skip_initial_scan = skips_scan;
   if (skips_scan) definition->inexact.Add(Inexact::kSkipScan);
-  c.node.WarnOnce(definition->inexact);
+  if (!AdmitsInexact(c, definition->inexact)) return;
   PropagatePortably(c, *indexes, skips_scan ? 5 : 4, *definition, index->definition().args.size());
   Redefine(c, *indexes, *std::move(definition));
 }
@@ -188,7 +199,7 @@ void FtDropIndex(CommandContext& c) {
 void FtSynUpdate(CommandContext& c) {
   const size_t first = WordIs(c.word(3), "skipinitialscan") ? 4 : 3;
   if (first == c.count()) return search::ReplyError(c, "FT.SYNUPDATE needs a term");
-  if (first == 4) c.node.WarnOnce(Inexact::kSkipSynonymScan);
+  if (first == 4 && !AdmitsInexact(c, Inexact::kSkipSynonymScan)) return;
   UseIndex(c, Freshness::kAgreed, KeyRight::kWrite,
            [&](const search::Indexes& indexes, const search::OpenIndex& index) {
              auto definition = WithSynonyms(index.definition(), c.word(2), c.words.subspan(first));

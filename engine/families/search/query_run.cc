@@ -56,7 +56,12 @@ QueryRun::QueryRun(CommandContext& c, const OpenIndex& index, const Request& req
       request_(request),
       budget_(budget),
       was_closing_(c.session.close_after_reply),
-      pace_(PaceOfQuery(c, DeadlineOf(c, request), TokensOf(c))) {
+      pace_(PaceOfQuery(c, DeadlineOf(c, request), TokensOf(c))),
+      fields_needed_(request.selection.query.FieldsNeeded()) {
+  if (const std::optional<SortOrder>& order = request.selection.order;
+      order && !order->by_distance) {
+    fields_needed_ = std::max(fields_needed_, order->place + 1);
+  }
   pace_.set_budget(&budget);
 }
 
@@ -108,8 +113,8 @@ absl::Status QueryRun::AwaitAndRead(absl::FunctionRef<void(const SearchControl::
   const HeldTokens held = TokensOf(c_);
   // Under every token, all other clients would wait with the query.
   Pace impatient([] { return false; }, 1);
-  absl::Status status =
-      index_.control.AwaitRebuild(index_.entry, held, held == HeldTokens::kAll ? impatient : pace_);
+  absl::Status status = index_.control.AwaitRebuild(index_.entry, fields_needed_, held,
+                                                    held == HeldTokens::kAll ? impatient : pace_);
   if (!status.ok()) return status;
   std::optional<double> unawaited;
   status = ReadReviewed([&](const SearchControl::View& view) {
@@ -283,6 +288,7 @@ absl::StatusOr<std::vector<std::string>> QueryRun::Tags(std::string_view field_n
   if (index_.definition().fields[*field].type != FieldType::kTag) {
     return absl::InvalidArgumentError("Not a tag field");
   }
+  fields_needed_ = *field + 1;
   std::vector<std::string> tags;
   const absl::Status status = Read(
       [&](const SearchControl::View& view) { tags = view.index.column(*field).tags.All(pace_); });

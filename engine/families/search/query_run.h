@@ -30,7 +30,7 @@ class QueryRun {
   // Gives way to other clients, and stops when the query's time is up, its budget is spent or its client has gone.
   Pace& pace() { return pace_; }
 
-  // These five wait for an index that is being rebuilt, or fail at once under every token. Park.
+  // These five wait for an index that is being filled or rebuilt, or fail at once under every token. Park.
   // The page is incomplete if the time was up. The bytes of its hits stay taken.
   absl::StatusOr<Page> Find(ScopeSource scope);
   // The same, but hands `take` the first hits in batches while it holds no lock, until that returns false. So a query with millions of
@@ -104,6 +104,7 @@ class QueryRun {
   RequestBudget& budget_;
   const bool was_closing_;  // the client, before the query
   Pace pace_;
+  size_t fields_needed_;  // the number of the index's fields, up to the last that the query reads
   std::optional<Stretch::Start> rest_;
   std::vector<std::string> vanished_;
   std::optional<text::Statistics> statistics_;  // of the page

@@ -22,7 +22,7 @@ namespace {
 
 struct SearchOptionName {
   std::string_view name;
-  std::string_view option;      // "": SET has no effect
+  std::string_view option;      // "": SET takes only the fixed value
   std::string_view fixed = {};  // the value that holds then
 };
 
@@ -70,11 +70,10 @@ absl::Status SetSearchOption(CommandContext& c) {
   }
   std::string value(c.word(3));
   if (row->option.empty()) {
-    if (ParseInt64(value) < 1) {
-      return absl::InvalidArgumentError(fmt::format("{} must be a positive integer", row->name));
-    }
-    if (value != row->fixed) c.node.WarnOnce(Inexact::kExpansionLimits);
-    return absl::OkStatus();
+    if (value == row->fixed) return absl::OkStatus();
+    return absl::InvalidArgumentError(fmt::format(
+        "{} is always {}: leave it unset. A prefix of any length matches all of its words",
+        row->name, row->fixed));
   }
   if (row->option == kMaxResultsOption && (value == "-1" || value == "unlimited"))
     value = std::to_string(INT32_MAX);

@@ -33,6 +33,10 @@ bool IsWriteKeyword(std::string_view arg) {
          std::end(kWriteKeywords);
 }
 
+std::string RepeatedOptionError(std::string_view name) {
+  return std::string(name) + " " + std::string(RefusalOf(Inexact::kRepeatedOption));
+}
+
 // A cursor with the numbers and errors of the TS commands.
 class SeriesArgs : public ArgCursor {
  public:
@@ -62,19 +66,31 @@ class SeriesArgs : public ArgCursor {
   }
 
   template <typename T, typename Value>
-  void KeepFirst(std::optional<T>& option, Value&& value) {
-    if (option) return inexact.Add(Inexact::kRepeatedOption);
+  void KeepFirst(std::string_view name, std::optional<T>& option, Value&& value) {
+    if (option) return NoteRepeated(name);
     option = std::forward<Value>(value);
+  }
+  void NoteRepeated(std::string_view name) {
+    inexact.Add(Inexact::kRepeatedOption);
+    repeated_ = name;
   }
 
   template <typename T>
   absl::StatusOr<T> Finish(T result) const {
     if (!status().ok()) return status();
     if constexpr (requires { result.inexact; }) result.inexact = inexact;
+    if constexpr (requires { result.repeated; }) {
+      result.repeated = repeated_;
+    } else if (!repeated_.empty()) {
+      return absl::InvalidArgumentError(RepeatedOptionError(repeated_));
+    }
     return result;
   }
 
   InexactSet inexact;
+
+ private:
+  std::string_view repeated_;
 };
 
 // ---- writes ----
@@ -109,13 +125,26 @@ LabelSet TakeLabels(SeriesArgs& args) {
 
 bool TakeSampleOption(SeriesArgs& args, WriteOptions* options) {
   if (args.Accept("on_duplicate")) {
-    args.KeepFirst(options->on_duplicate, TakePolicy(args));
+    args.KeepFirst("ON_DUPLICATE", options->on_duplicate, TakePolicy(args));
   } else if (args.Accept("timestamp")) {
-    args.KeepFirst(options->timestamp, args.Next());
+    args.KeepFirst("TIMESTAMP", options->timestamp, args.Next());
   } else {
     return false;
   }
   return true;
+}
+
+// Skips an option that only a new series uses, with its values.
+void SkipSeriesOption(SeriesArgs& args) {
+  if (args.Accept("ignore")) {
+    args.Next();
+    args.Next();
+  } else if (args.Accept("retention") || args.Accept("chunk_size") || args.Accept("encoding") ||
+             args.Accept("duplicate_policy")) {
+    args.Next();
+  } else if (!TakeEncoding(args)) {
+    args.FailAtUnknown();
+  }
 }
 
 // ---- aggregation ----
@@ -206,17 +235,18 @@ class SeriesQueryParser {
       ReadTimes();
     } else if (args_.Accept("filter_by_value")) {
       const double min = args_.Number("Couldn't parse MIN");
-      args_.KeepFirst(query_.range.only_values, std::pair(min, args_.Number("Couldn't parse MAX")));
+      args_.KeepFirst("FILTER_BY_VALUE", query_.range.only_values,
+                      std::pair(min, args_.Number("Couldn't parse MAX")));
     } else if (args_.Accept("count")) {
-      args_.KeepFirst(count_, args_.Integer(1, "Couldn't parse COUNT"));
+      args_.KeepFirst("COUNT", count_, args_.Integer(1, "Couldn't parse COUNT"));
     } else if (args_.Accept("align")) {
-      args_.KeepFirst(align_, args_.Next());
+      args_.KeepFirst("ALIGN", align_, args_.Next());
     } else if (args_.Accept("aggregation")) {
       ReadAggregation();
     } else if (args_.Accept("buckettimestamp")) {
-      args_.KeepFirst(stamp_, ReadStamp());
+      args_.KeepFirst("BUCKETTIMESTAMP", stamp_, ReadStamp());
     } else if (args_.Accept("timezone")) {
-      args_.KeepFirst(zone_, TakeZone(args_));
+      args_.KeepFirst("TIMEZONE", zone_, TakeZone(args_));
     } else if (args_.Accept("empty")) {
       query_.range.fills_gaps = true;
     } else {
@@ -231,7 +261,7 @@ class SeriesQueryParser {
     args_.Need(!times.empty(), "FILTER_BY_TS one or more arguments are missing");
     args_.Need(times.size() <= kFilterTimesMax, "FILTER_BY_TS takes at most 128 timestamps");
     std::sort(times.begin(), times.end());
-    if (!query_.range.only_times.empty()) return args_.inexact.Add(Inexact::kRepeatedOption);
+    if (!query_.range.only_times.empty()) return args_.NoteRepeated("FILTER_BY_TS");
     query_.range.only_times = std::move(times);
   }
 
@@ -239,7 +269,7 @@ class SeriesQueryParser {
     std::vector<std::vector<Aggregator>> by_key;
     for (size_t key = 0; key < key_count_; ++key) by_key.push_back(TakeAggregators(args_));
     const Buckets buckets = TakeBuckets(args_);
-    if (!query_.aggregators_by_key.empty()) return args_.inexact.Add(Inexact::kRepeatedOption);
+    if (!query_.aggregators_by_key.empty()) return args_.NoteRepeated("AGGREGATION");
     query_.range.aggregators = by_key[0];
     query_.range.buckets = buckets;
     query_.aggregators_by_key = std::move(by_key);
@@ -319,7 +349,7 @@ class SeriesQueryParser {
     args_.Need(reducer.function != Function::kFirst && reducer.function != Function::kLast &&
                    reducer.function != Function::kTwa,
                "Invalid reducer type");
-    args_.KeepFirst(query_.grouping, SeriesQuery::Grouping{label, reducer});
+    args_.KeepFirst("GROUPBY", query_.grouping, SeriesQuery::Grouping{label, reducer});
   }
 
   void ReadFetchOptions() {
@@ -435,39 +465,46 @@ void WriteOptions::ApplyTo(SeriesSettings& settings) const {
   if (ignore) std::tie(settings.ignore_time_ms, settings.ignore_value) = *ignore;
 }
 
+absl::Status WriteOptions::CheckForClient() const {
+  if (!repeated.empty()) return absl::InvalidArgumentError(RepeatedOptionError(repeated));
+  const std::string_view refusal = RefusalOf(inexact);
+  return refusal.empty() ? absl::OkStatus() : absl::InvalidArgumentError(std::string(refusal));
+}
+
 absl::StatusOr<WriteOptions> ParseWriteOptions(ArgList list) {
   SeriesArgs args(list);
   WriteOptions options;
   std::optional<bool> bare_encoding;  // of old clients
   while (!args.done()) {
     if (args.Accept("retention")) {
-      args.KeepFirst(options.retention_ms, args.Integer(0, "Couldn't parse RETENTION"));
+      args.KeepFirst("RETENTION", options.retention_ms,
+                     args.Integer(0, "Couldn't parse RETENTION"));
     } else if (args.Accept("chunk_size")) {
-      args.KeepFirst(options.chunk_bytes, TakeChunkSize(args));
+      args.KeepFirst("CHUNK_SIZE", options.chunk_bytes, TakeChunkSize(args));
     } else if (args.Accept("encoding")) {
-      args.KeepFirst(options.compressed,
+      args.KeepFirst("ENCODING", options.compressed,
                      args.Need(TakeEncoding(args), "unknown ENCODING parameter"));
     } else if (const std::optional<bool> compressed = TakeEncoding(args)) {
-      args.KeepFirst(bare_encoding, compressed);
+      args.KeepFirst("ENCODING", bare_encoding, compressed);
     } else if (args.Accept("duplicate_policy")) {
-      args.KeepFirst(options.policy, TakePolicy(args));
+      args.KeepFirst("DUPLICATE_POLICY", options.policy, TakePolicy(args));
     } else if (args.Accept("ignore")) {
       const int64_t time_ms = args.Integer(0, "Couldn't parse IGNORE");
       const double value = args.Number("Couldn't parse IGNORE");
       args.Need(value >= 0, "Couldn't parse IGNORE");
-      args.KeepFirst(options.ignore, std::pair(time_ms, value));
+      args.KeepFirst("IGNORE", options.ignore, std::pair(time_ms, value));
     } else if (args.Accept("labels")) {
-      args.KeepFirst(options.labels, TakeLabels(args));
+      args.KeepFirst("LABELS", options.labels, TakeLabels(args));
     } else if (!TakeSampleOption(args, &options)) {
       args.FailAtUnknown();
     }
   }
-  if (bare_encoding) args.KeepFirst(options.compressed, bare_encoding);
+  if (bare_encoding) args.KeepFirst("ENCODING", options.compressed, bare_encoding);
   if (options.chunk_bytes > kChunkBytesInMemoryMax) args.inexact.Add(Inexact::kChunkSize);
   return args.Finish(std::move(options));
 }
 
-absl::StatusOr<WriteOptions> ParseSampleOptions(ArgList list) {
+absl::StatusOr<WriteOptions> ParseSampleOptions(ArgList list, bool from_client) {
   SeriesArgs args(list);
   WriteOptions options;
   while (!args.done()) {
@@ -477,7 +514,11 @@ absl::StatusOr<WriteOptions> ParseSampleOptions(ArgList list) {
         args.Next();
       }
     } else if (!TakeSampleOption(args, &options)) {
-      args.Next();
+      if (from_client) {
+        SkipSeriesOption(args);
+      } else {
+        args.Next();
+      }
     }
   }
   return args.Finish(std::move(options));

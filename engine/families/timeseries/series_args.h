@@ -1,5 +1,6 @@
 #pragma once
-// The arguments of the TS commands. Options come in any order and case, the first of a kind counts, and an unknown one is an error.
+// The arguments of the TS commands. Options come in any order and case, and an unknown one is an error. So is a
+// repeated one in a query. In a write the first counts, because a primary or an AOF may have such a command.
 //
 // Errors are InvalidArgument; their message is the reply behind "ERR TSDB: ".
 
@@ -28,6 +29,8 @@ std::optional<int64_t> ParseBound(std::string_view text);
 
 struct WriteOptions {
   void ApplyTo(SeriesSettings& settings) const;
+  // Fails if an option would not be carried out (inexact_arguments.h).
+  absl::Status CheckForClient() const;
 
   std::optional<int64_t> retention_ms;
   std::optional<uint32_t> chunk_bytes;
@@ -38,12 +41,14 @@ struct WriteOptions {
   std::optional<DuplicatePolicy> on_duplicate;  // of TS.ADD
   std::optional<std::string_view> timestamp;    // of TS.INCRBY
   InexactSet inexact;
+  std::string_view repeated;  // the name of an option that came twice
 };
 
 // Client libraries send options behind LABELS, so an option's name in capitals ends the labels.
 absl::StatusOr<WriteOptions> ParseWriteOptions(ArgList args);
-// Reads only on_duplicate and timestamp: a series that exists ignores the other options.
-absl::StatusOr<WriteOptions> ParseSampleOptions(ArgList args);
+// Reads only on_duplicate and timestamp: a series that exists ignores the other options. An unknown
+// argument is an error only from a client, because a primary or an AOF may have one.
+absl::StatusOr<WriteOptions> ParseSampleOptions(ArgList args, bool from_client);
 
 // Reads "AGGREGATION aggregator bucket [alignment] [TIMEZONE zone]". Leaves the destination empty.
 absl::StatusOr<CompactionRule> ParseRule(ArgList args);

@@ -229,7 +229,9 @@ void TsRead(CommandContext& c) {
 void TsInfo(CommandContext& c) {
   if (c.count() > 3) return ReplyWrongArity(c);
   const bool debug = c.count() == 3 && WordIs(c.word(2), "debug");
-  if (c.count() == 3 && !debug) c.node.WarnOnce(Inexact::kSeriesInfoArgument);
+  if (c.count() == 3 && !debug) {
+    return ts::ReplySeriesError(c, "unknown argument: TS.INFO takes only DEBUG");
+  }
   const ts::Series* const series = ts::kSeriesKeys.NeedAt(c, 1);
   if (series == nullptr || (!series->links().empty() && !ts::HoldsEveryShard(c))) return;
   c.reply.Map(debug ? 16 : 14);

@@ -228,6 +228,14 @@ void PropagateWrite(CommandContext& c, std::string_view key, const SampleWrite& 
       {"TS.ADD", key, time.view(), value.view(), "ON_DUPLICATE", PolicyName(write.policy)});
 }
 
+// Refuses a client the options that would not be carried out. Those of a primary or an AOF are only logged.
+absl::Status AdmitOptions(CommandContext& c, const WriteOptions& options) {
+  if (options.inexact.empty()) return absl::OkStatus();
+  absl::Status status = c.session.from_primary ? absl::OkStatus() : options.CheckForClient();
+  if (status.ok()) c.node.WarnOnce(options.inexact);
+  return status;
+}
+
 // The series of TS.ADD or TS.INCRBY, which may have to be created.
 class TargetSeries {
  public:
@@ -245,13 +253,18 @@ class TargetSeries {
   // `use` names the option of the sample.
   absl::StatusOr<WriteOptions> ReadOptions(size_t from, RedisOptionUse use) const {
     const ArgList args = c_.words.subspan(from);
-    auto options = series_ == nullptr ? ParseWriteOptions(args) : ParseSampleOptions(args);
+    auto options = series_ == nullptr ? ParseWriteOptions(args)
+                                      : ParseSampleOptions(args, !c_.session.from_primary);
     if (c_.session.redis != nullptr) {
       use.settings = use.encoding = series_ == nullptr;
       bool is_same = false;
       options = OptionsAsInRedis(c_, use, options, &is_same);
     }
-    if (options.ok() && !options->inexact.empty()) c_.node.WarnOnce(options->inexact);
+    if (!options.ok()) return options;
+    if ((options->timestamp && !use.timestamp) || (options->on_duplicate && !use.on_duplicate)) {
+      options->inexact.Add(Inexact::kOtherSampleOption);
+    }
+    if (absl::Status status = AdmitOptions(c_, *options); !status.ok()) return status;
     return options;
   }
 
@@ -283,7 +296,6 @@ void Increment(CommandContext& c, double sign, std::string_view event) {
   if (!step || std::isnan(*step)) return ReplySeriesError(c, "invalid increase/decrease value");
   const absl::StatusOr<WriteOptions> options = target.ReadOptions(3, {.timestamp = true});
   if (!options.ok()) return ReplySeriesError(c, options.status());
-  if (options->on_duplicate) c.node.WarnOnce(Inexact::kOtherSampleOption);
   SampleWrite write{{0, 0}, DuplicatePolicy::kLast};
   const ErrorText error =
       ReadSampleTime(c, options->timestamp.value_or("*"), &write.sample.time_ms);
@@ -349,12 +361,12 @@ std::optional<WriteOptions> ReadSeriesOptions(CommandContext& c, bool creates, b
   if (c.session.redis != nullptr) {
     options = OptionsAsInRedis(c, {.settings = true, .encoding = creates}, options, is_portable);
   }
-  if (options.ok() && !options->on_duplicate && !options->timestamp) {
-    c.node.WarnOnce(options->inexact);
-    return *std::move(options);
+  absl::Status status = options.ok() ? AdmitOptions(c, *options) : options.status();
+  if (status.ok() && (options->on_duplicate || options->timestamp)) {
+    status = absl::InvalidArgumentError("this option needs a sample");
   }
-  ReplySeriesError(c, options.ok() ? absl::InvalidArgumentError("this option needs a sample")
-                                   : options.status());
+  if (status.ok()) return *std::move(options);
+  ReplySeriesError(c, status);
   return std::nullopt;
 }
 
@@ -464,7 +476,6 @@ void TsAdd(CommandContext& c) {
   if (target.has_other_type()) return c.reply.Error(ts::kNotSeries);
   const absl::StatusOr<ts::WriteOptions> options = target.ReadOptions(4, {.on_duplicate = true});
   if (!options.ok()) return ts::ReplySeriesError(c, options.status());
-  if (options->timestamp) c.node.WarnOnce(Inexact::kOtherSampleOption);
   write.policy = options->on_duplicate.value_or(ts::DuplicatePolicy::kUnset);
   if (target.Write(*options, "ts.add", &write)) ts::PropagateWrite(c, c.word(1), write);
 }

@@ -36,7 +36,7 @@ class HybridParser {
       columns.push_back({.name = std::string(name), .shown = !name.empty()});
     }
     absl::StatusOr<AggregateRequest> rows =
-        ParseStages(args_, definition_, limits_, std::move(columns), &params_);
+        ParseStages(args_, definition_, limits_, std::move(columns), &options_);
     if (!rows.ok()) return rows.status();
     if (rows->with_cursor) return absl::InvalidArgumentError("FT.HYBRID has no WITHCURSOR");
     request_.rows = *std::move(rows);
@@ -72,7 +72,7 @@ class HybridParser {
     if (!args_.Accept("search")) args_.Fail("FT.HYBRID needs SEARCH and a query");
     query_ = args_.Text("SEARCH");
     do {
-      if (args_.Accept("scorer")) function_ = ParseScorer(args_);
+      if (args_.Accept("scorer")) options_.function = ParseScorer(args_);
     } while (AcceptName(args_, &text_score_name_));
   }
 
@@ -143,6 +143,10 @@ class HybridParser {
     return kHybridPageRows;
   }
 
+  absl::StatusOr<Query> QueryOf(std::string_view text) const {
+    return ParseLimitedQuery(text, definition_, options_.params, limits_, options_.words);
+  }
+
   // Writes the vector search as a query, whose parser then checks the field and the vector.
   absl::StatusOr<Query> VectorQuery(size_t window) {
     const std::optional<size_t> field = definition_.FindField(field_);
@@ -150,19 +154,19 @@ class HybridParser {
       return absl::InvalidArgumentError("VSIM needs a VECTOR field, not " + Quoted(field_));
     }
     request_.fusion.metric = definition_.fields[*field].vector.metric;
-    const auto named = vector_.starts_with('$') ? params_.find(vector_.substr(1)) : params_.end();
-    params_["__vector"] = named != params_.end() ? named->second : vector_;
+    Params& params = options_.params;
+    const auto named = vector_.starts_with('$') ? params.find(vector_.substr(1)) : params.end();
+    params["__vector"] = named != params.end() ? named->second : vector_;
     std::string name = "@";
     for (const char c : field_) name += std::string{'\\', c};
     // A filter must be whole by itself, so that it cannot reach into the text around it.
-    absl::StatusOr<Query> query = ParseLimitedQuery(filter_, definition_, params_, limits_);
+    absl::StatusOr<Query> query = QueryOf(filter_);
     if (!query.ok()) return query;
-    query = ParseLimitedQuery(
+    query = QueryOf(
         radius_ ? fmt::format("({}) {}:[VECTOR_RANGE {} $__vector]", filter_, name, *radius_)
                 : fmt::format("({})=>[KNN {} {} $__vector]", filter_,
                               std::min(k_.value_or(std::max(kHybridPageRows, EndOfPage())), window),
-                              name),
-        definition_, params_, limits_);
+                              name));
     if (!query.ok()) return query;
     VectorClause& clause = query->vectors.back();
     clause.ef = ef_.value_or(clause.ef);
@@ -172,7 +176,7 @@ class HybridParser {
   }
 
   absl::Status SetSearches(size_t window) {
-    absl::StatusOr<Query> words = ParseLimitedQuery(query_, definition_, params_, limits_);
+    absl::StatusOr<Query> words = QueryOf(query_);
     if (!words.ok()) return words.status();
     if (words->knn) return absl::InvalidArgumentError("The query of SEARCH must have no KNN");
     absl::StatusOr<Query> near = VectorQuery(window);
@@ -186,7 +190,7 @@ class HybridParser {
         .only_keys = {},
         .order = {},
         .count = window,
-        .scoring = {.function = function_, .ranks = true, .counts_all = false}};
+        .scoring = {.function = options_.function, .ranks = true, .counts_all = false}};
     const SortOrder nearest_first{.by_distance = true, .place = near->vectors.size() - 1};
     request_.vector.selection = {*std::move(near), {}, nearest_first, 0, window};
     return absl::OkStatus();
@@ -196,9 +200,8 @@ class HybridParser {
   const Definition& definition_;
   const RequestLimits& limits_;
   HybridRequest request_;
-  Params params_;
+  QueryOptions options_;
   std::string_view query_;
-  text::ScoreFunction function_ = text::ScoreFunction::kBm25;
   std::string_view field_;
   std::string_view vector_;
   std::string_view filter_ = "*";

@@ -12,6 +12,7 @@ namespace {
 
 constexpr double kBm25K1 = 1.2;
 constexpr double kBm25B = 0.75;
+constexpr double kLegacyBm25B = 0.5;
 
 }  // namespace
 
@@ -48,9 +49,12 @@ Scorer::Scorer(ScoreFunction function, const Statistics& statistics, size_t term
     idf_ = 1;
     weight_ = term_weight;
   } else if (function != ScoreFunction::kDocumentScore) {
-    idf_ = PortableLog(1 + all / with_term) / std::numbers::ln2;
+    idf_ = std::ilogb(1 + (all + 1) / with_term);  // rounded down, as in Redis
     weight_ = term_weight * idf_;
-    if (function == ScoreFunction::kTfIdfByLength) std::swap(base_, slope_);
+  }
+  if (function == ScoreFunction::kLegacyBm25) {
+    saturation_ = 1;
+    base_ = kOneOccurrence * kBm25K1 * (1 - kLegacyBm25B + kLegacyBm25B * average_length_);
   }
 }
 
@@ -69,8 +73,9 @@ std::string Scorer::Explain(Impact impact) const {
   const double frequency = static_cast<double>(impact.frequency) / kOneOccurrence;
   const std::string common = fmt::format("{:.6g} = Weight {:.6g} * IDF {:.6g} * F {:.6g}",
                                          Score(impact), term_weight_, idf_, frequency);
-  if (function_ == ScoreFunction::kTfIdfByLength) {
-    return fmt::format("{} / Length {}", common, impact.length);
+  if (function_ == ScoreFunction::kLegacyBm25) {
+    return fmt::format("{} / (F + k1 {} * (1 - b {} + b * Average {:.6g}))", common, kBm25K1,
+                       kLegacyBm25B, average_length_);
   }
   if (function_ != ScoreFunction::kBm25) return common;
   return fmt::format("{} * (k1 {} + 1) / (F + k1 * (1 - b {} + b * Length {} / Average {:.6g}))",

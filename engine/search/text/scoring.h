@@ -57,7 +57,16 @@ struct Statistics {
 // A bound that adds scores in another order than the score itself does is raised by this factor.
 inline constexpr double kRoundingMargin = 1 + 1e-9;
 
-enum class ScoreFunction : uint8_t { kBm25, kTfIdf, kTfIdfByLength, kDisMax, kDocumentScore };
+// kBm25 is Redis' BM25STD, and kLegacyBm25 its BM25. That one and the two of TF-IDF also divide a
+// document's sum (score_divisor.h).
+enum class ScoreFunction : uint8_t {
+  kBm25,
+  kLegacyBm25,
+  kTfIdf,
+  kTfIdfByLength,
+  kDisMax,
+  kDocumentScore
+};
 
 // Scores one term. A score never falls when the frequency rises or the length falls, even after rounding.
 class Scorer {

@@ -1,5 +1,7 @@
 #include "engine/search/text/walk.h"
 
+#include <fmt/format.h>
+
 #include <algorithm>
 #include <map>
 #include <memory>
@@ -7,6 +9,7 @@
 
 #include "engine/search/text/doc_set.h"
 #include "engine/search/text/proximity.h"
+#include "engine/search/text/score_divisor.h"
 #include "engine/search/text/term_reader.h"
 
 namespace norn::search::text {
@@ -194,6 +197,9 @@ class Ranker {
         matcher_(terms, clause, reach, pace),
         scores_(new double[DocSet::kWindow]) {
     if (options.function != ScoreFunction::kDocumentScore) AddScorers(matcher_.root());
+    if (ScoreDivisor::IsUsedBy(options.function) && !scoring_.empty()) {
+      divisor_.emplace(options.function, clause, terms, pace);
+    }
     if (clause.kind == ClauseKind::kTerm && terms[clause.term].is_exact && !reach.only &&
         FirstOf(reach.stretch) == 0) {
       known_total_ = terms[clause.term].documents;
@@ -332,12 +338,27 @@ class Ranker {
     Score(matcher_.root(), docs);
     docs.ForEach([&](uint32_t at) {
       const DocId doc = matcher_.begin() + at;
-      const double score = scores_[at] * (options_.doc_scores.empty() ? options_.doc_score_max
-                                                                      : options_.doc_scores[doc]);
-      if (heap().size() < options_.count || score > heap().front().score) Enter(doc, score);
+      double score = scores_[at] * (options_.doc_scores.empty() ? options_.doc_score_max
+                                                                : options_.doc_scores[doc]);
+      if (divisor_ && MayEnter(score)) score = Divided(score, doc);
+      if (MayEnter(score)) Enter(doc, score);
     });
     reasons_.clear();
     pace_.Step(count * (1 + scoring_.size()) / 8);
+  }
+
+  bool MayEnter(double score) {
+    return heap().size() < options_.count || score > heap().front().score;
+  }
+
+  double Divided(double score, DocId doc) {
+    const double norm = divisor_->NormOf(doc);
+    const double distance = divisor_->DistanceOf(doc);
+    if (options_.explains) {
+      reasons_[doc - matcher_.begin()].push_back(
+          fmt::format("The sum is divided by Norm {:.6g} * Distance {}", norm, distance));
+    }
+    return score / (norm * distance);
   }
 
   void Enter(DocId doc, double score) {
@@ -372,6 +393,7 @@ class Ranker {
   std::vector<WalkNode*> scoring_;  // the terms that score, in the order of the query
   std::vector<WalkNode*> by_ceiling_;
   std::optional<size_t> known_total_;
+  std::optional<ScoreDivisor> divisor_;
   DocSet contenders_;
   const std::unique_ptr<double[]> scores_;  // by offset; only those being scored are initialised
   std::map<uint32_t, std::vector<std::string>> reasons_;  // by offset

@@ -7,6 +7,7 @@
 // in the documents that have one of the terms without which they cannot.
 //
 // A document's score is the sum over the terms of its matching clauses, in the order of the query, times its own score.
+// Some functions then divide it (score_divisor.h).
 
 #include <cstddef>
 #include <optional>
@@ -24,7 +25,8 @@ namespace norn::search::text {
 struct Ranked {
   DocId doc;
   double score;
-  std::vector<std::string> reasons = {};  // one for each term that scored, if explained
+  std::vector<std::string> reasons =
+      {};  // if explained: one for each term that scored, and the divisor
 };
 
 // Which documents a walk looks at. Requires that at most one of `only` and `stretch` is given.

@@ -65,7 +65,7 @@ class DocumentWatch {
   std::string Prefix() const { return stage_.tags[kWatchedTag] + "document"; }
   std::string KeyOf(size_t i) const { return fmt::format("{}{}.{}", Prefix(), generation_, i); }
 
-  // Outside a cluster queries do not wait for the backfill of FT.CREATE.
+  // Outside a cluster, the workload also waits for the backfill, because a transaction does not.
   void Define() {
     const Words create = Args(
         "FT.CREATE documents ON HASH PREFIX 1 {} SCHEMA n NUMERIC other VECTOR HNSW 6 TYPE UINT8 "

@@ -83,6 +83,7 @@ constexpr std::pair<std::string_view, std::string_view> kKnownExpressions[] = {
 // Their replies are compared between copies. Each has an order that does not depend on the numbers of documents.
 constexpr std::string_view kComparedQueries[] = {
     "FT.SEARCH {} run|ri*|%rover% WITHSCORES EXPLAINSCORE SORTBY n DESC WITHSORTKEYS LIMIT 1 20",
+    "FT.SEARCH {} river|train|run SCORER BM25 WITHSCORES EXPLAINSCORE NOCONTENT SORTBY n",
     "FT.SEARCH {} river|(train|run) SCORER DISMAX WITHSCORES NOCONTENT SORTBY n",
     "FT.SEARCH {} river SCORER TFIDF.DOCNORM VERBATIM INFIELDS 1 text WITHSCORES EXPLAINSCORE NOCONTENT SORTBY n",
     "FT.SEARCH {} 京都|run|%rover%|*ain RETURN 1 text HIGHLIGHT FIELDS 1 text TAGS [ ] SORTBY n",
