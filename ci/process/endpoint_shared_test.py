@@ -170,6 +170,32 @@ class ChangesReachEveryNode(SharedCase):
 
 
 class NodesCatchUp(SharedCase):
+    def test_a_deleted_user_stays_deleted_when_old_deletions_are_forgotten(self):
+        acl_file = self.path("users.acl")
+        with open(acl_file, "w", encoding="ascii") as file:
+            file.write("user filed on nopass +@all\n")
+        flags = {**SECRET, "cluster-require-full-coverage": "no"}
+        first, second, third = self.member(flags), self.member(flags), self.member({**flags, "aclfile": acl_file})
+        self.form([first, second, third])
+        admin = self.connect(first)
+        self.assert_ok(admin, "ACL", "SETUSER", "saved", "on", "nopass", "+@all")
+        self.assertEqual(third.ask("ACL", "SAVE"), "OK")
+        admin.run("ACL", "DELUSER", "filed", "saved")
+        admin.run("ACL", "DELUSER", *(f"old{i}" for i in range(8200)))
+
+        def stored_bytes():
+            return os.path.getsize(os.path.join(first.folder, "nodes.conf.shared"))
+        all_bytes = stored_bytes()
+        third.stop()
+        wait_for(lambda: admin.run("ACL", "SETUSER", "while-away") == "OK", "a change without the node")
+        self.assertGreater(stored_bytes(), all_bytes)
+        third = self.restart(third)
+        self.await_whole([first, second, third])
+        self.assert_ok(admin, "ACL", "SETUSER", "later")
+        self.assertLess(stored_bytes(), all_bytes * 0.6)
+        third.stop()
+        self.assertEqual(users(self.restart(third)), ["default", "later", "while-away"])
+
     def test_a_node_that_was_away_or_joins_or_leaves(self):
         acl_file = self.path("users.acl")
         with open(acl_file, "w", encoding="ascii") as file:

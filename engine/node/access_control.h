@@ -51,6 +51,8 @@ class NodeAccess final : public AccessControl {
   // Executor 0's.
   // The users as the files and requirepass define them.
   const acl::Users& configured() const { return *configured_at_zero_; }
+  // The roles of this node's files. Requires a token.
+  const acl::Roles& configured_roles() const { return configured_roles_; }
   const acl::DenialLog& log() const { return log_; }
 
   // ---- AccessControl ----

@@ -98,7 +98,7 @@ std::string Encode(const Response& response) {
   out.Uint(response.clock);
   out.Text(response.run);
   out.Text(response.why);
-  out.Texts(response.libraries);
+  out.Texts(response.names);
   return out.Take();
 }
 
@@ -112,7 +112,7 @@ std::optional<Response> DecodeResponse(std::string_view bytes) {
   response.clock = in.Uint(kVersionMax);
   response.run = in.Text();
   response.why = in.Text();
-  response.libraries = in.Texts();
+  response.names = in.Texts();
   if (!in.ok() || !in.done()) return std::nullopt;
   return response;
 }

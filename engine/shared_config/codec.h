@@ -58,7 +58,8 @@ struct Response {
   uint64_t clock = 0;
   std::string run = {};  // differs after a restart
   std::string why = {};
-  std::vector<std::string> libraries = {};  // with kPromise: the names of a primary's
+  // With kPromise: a primary's libraries. With kCheck, from 0.8.0 on: the tombstones that `state` forgets, and the responder needs.
+  std::vector<std::string> names = {};
 };
 
 std::string Encode(const Request& request);

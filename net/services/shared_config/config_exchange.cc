@@ -10,6 +10,7 @@
 #include "engine/config/node_timeout.h"
 #include "engine/exec/partition/script_home.h"
 #include "net/peer/rpc.h"
+#include "net/services/shared_config/needed_tombstones.h"
 
 namespace norn::net {
 namespace {
@@ -176,7 +177,8 @@ shared_config::Response ConfigExchange::Judge(const std::string& sender,
   if (request.step == Step::kCheck) {
     const bool secret = !cluster_.peers().Keys().secrets.empty();
     const absl::Status works = store_.applier().Check(request.state, secret);
-    return works.ok() ? shared_config::Response{} : ShareRefusal(MessageOf(works));
+    if (!works.ok()) return ShareRefusal(MessageOf(works));
+    return {.names = NeededTombstones(node_, store_.state(), request.state)};
   }
   if (request.step == Step::kPromise) {
     if (!IsUp(store_.turn().holder(Now()))) store_.turn().End();
@@ -191,7 +193,7 @@ shared_config::Response ConfigExchange::Judge(const std::string& sender,
   if (request.step == Step::kPromise) {
     if (here.condition.replica) return response;
     for (const auto& [name, library] : here.scripts->libraries().libraries()) {
-      response.libraries.push_back(name);
+      response.names.push_back(name);
     }
     return response;
   }

@@ -8,6 +8,7 @@
 
 #include "engine/base/plant.h"
 #include "engine/base/status.h"
+#include "engine/cluster/names/features.h"
 
 namespace norn::net {
 namespace {
@@ -53,12 +54,7 @@ std::string Proposer::RunAlone(Attempt& attempt) {
   if (status.ok()) draft = DraftOf(command, node_, store_.state(), attempt.libraries);
   shared_config::State delta;
   const bool changes = status.ok() && !draft.failed() && !draft.change.empty();
-  if (changes) {
-    delta = store_.state().Delta(draft.change, attempt.version, exchange_.self());
-    const shared_config::Request check{.step = shared_config::Request::Step::kCheck,
-                                       .state = delta};
-    status = Judge(attempt, exchange_.AskAll(exchange_.NodesUp(), check, attempt.deadline));
-  }
+  if (changes) status = Check(attempt, draft.change, &delta);
   exchange_.DropChangesAtJoin();
   // The promises have expired, or this node has been reset or has joined a cluster.
   if (status.ok() && store_.turn().holder(Now()) != exchange_.self()) {
@@ -109,13 +105,39 @@ absl::Status Proposer::TryPromises(Attempt& attempt) {
   for (const auto& [node, outcome] : outcomes) {
     if (!outcome.ok()) continue;
     heard = std::max(heard, outcome->clock);
-    attempt.libraries.insert(outcome->libraries.begin(), outcome->libraries.end());
+    attempt.libraries.insert(outcome->names.begin(), outcome->names.end());
   }
   if (!absl::IsAborted(status)) return status;
   if (passed_first) GiveUp(attempt.version);
   // The next attempt uses a higher version. This node's clock stays, so that it can still promise the holder's version.
   attempt.version = std::clamp(heard, attempt.version, attempt.version + kClockLeapMax);
   return status;
+}
+
+// Old tombstones are forgotten only if every node has told which of them it needs (needed_tombstones.h).
+absl::Status Proposer::Check(const Attempt& attempt, const shared_config::Change& change,
+                             shared_config::State* delta) {
+  const shared_config::State& state = store_.state();
+  const shared_config::State plain =
+      state.Delta(change, attempt.version, exchange_.self(), SIZE_MAX);
+  const std::vector<std::string> nodes = exchange_.NodesUp();
+  const bool all_can_tell =
+      nodes.size() == exchange_.view().nodes().size() &&
+      std::ranges::all_of(nodes, [this](const std::string& node) {
+        return exchange_.Find(node)->told.norn_level >= cluster::kProcessIdsLevel;
+      });
+  *delta = all_can_tell ? state.Delta(change, attempt.version, exchange_.self()) : plain;
+  const shared_config::Request check{.step = shared_config::Request::Step::kCheck, .state = *delta};
+  const ConfigExchange::Outcomes outcomes = exchange_.AskAll(nodes, check, attempt.deadline);
+  for (const auto& [node, outcome] : outcomes) {
+    if (!outcome.ok()) continue;
+    for (const std::string& name : outcome->names) {
+      const shared_config::Record* const record = state.Find(change.kind, name);
+      if (record != nullptr) delta->table(change.kind).records.emplace(name, *record);
+    }
+  }
+  if (outcomes.size() < nodes.size()) *delta = plain;
+  return Judge(attempt, outcomes);
 }
 
 absl::Status Proposer::Commit(const Attempt& attempt, const shared_config::State& delta) {

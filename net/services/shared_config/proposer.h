@@ -50,6 +50,9 @@ class Proposer {
   // does not respond. ResourceExhausted: there is no majority. Others: a node refuses.
   absl::Status CollectPromises(Attempt& attempt);
   absl::Status TryPromises(Attempt& attempt);
+  // Makes the change's delta, and has all nodes check it.
+  absl::Status Check(const Attempt& attempt, const shared_config::Change& change,
+                     shared_config::State* delta);
   absl::Status Commit(const Attempt& attempt, const shared_config::State& delta);
   absl::Status LoadAgain(const Attempt& attempt);
   absl::Status Judge(const Attempt& attempt, const ConfigExchange::Outcomes& outcomes);
