@@ -89,7 +89,7 @@ class Cursors(EndpointCase):
         return cursor, names
 
     def test_a_collection_that_moves_between_two_calls(self):
-        low, high = self.member(PATIENT), self.member(PATIENT)
+        low, high = (self.member({**PATIENT, "hash-seed": seed}) for seed in ("248", "490"))  # 0.7.0 took these for the same
         self.form([low, high])
         wire = self.connect(low)
         scored = [arg for name in self.NAMES for arg in (1, name)]

@@ -3,6 +3,7 @@
 #include <fmt/format.h>
 
 #include <algorithm>
+#include <bit>
 
 #include "engine/base/glob.h"
 #include "engine/base/hash.h"
@@ -12,30 +13,31 @@
 namespace norn {
 namespace {
 
-// A cursor is a point in the hash space of one node, and behind an endpoint the next call may reach another. There it has 53 bits,
-// which are exact as a double: the highest 37 of its own 48, and a fingerprint of the hash seed. The lowest 11 are zero unless a
-// table has more than four million segments.
+// Behind an endpoint, a cursor has only the highest 37 of its 48 bits. The others are zero unless a table has more than four million
+// segments.
 constexpr int kDroppedCursorBits = 11;
-constexpr int kSeedFingerprintBits = 16;
+constexpr int kPositionBitsMax = 37;
+// An endpoint's cursor is  | position | checksum | 1 | as many zeros as `steps` |. Each step takes kStepBits from the position.
+constexpr int kEndpointCursorBits = 53;
+constexpr int kStepBits = 4;
+constexpr int kStepsMax = 5;
+
+int PositionShift(int steps) { return kEndpointCursorBits - kPositionBitsMax + steps * kStepBits; }
 
 bool IsBehindEndpoint(const Session& session) {
   return session.endpoint.client != nullptr || session.endpoint.forwarded;
 }
 
-uint64_t SeedFingerprint(CommandContext& c) {
-  return HashBytes("scan", c.keys.map().hash_seed) >> (64 - kSeedFingerprintBits);
-}
-
 uint64_t ShownCursor(CommandContext& c, uint64_t cursor) {
-  if (cursor == 0 || !IsBehindEndpoint(c.session)) return cursor;
-  return cursor >> kDroppedCursorBits << kSeedFingerprintBits | SeedFingerprint(c);
+  if (!IsBehindEndpoint(c.session)) return cursor;
+  return ToEndpointCursor(ReverseBits(cursor >> kDroppedCursorBits, kPositionBitsMax),
+                          c.keys.map().hash_seed);
 }
 
-// The cursor of another node begins the scan again.
 uint64_t TableCursor(CommandContext& c, uint64_t shown) {
-  if (shown == 0 || !IsBehindEndpoint(c.session)) return shown;
-  const uint64_t cursor = shown >> kSeedFingerprintBits << kDroppedCursorBits;
-  return ShownCursor(c, cursor) == shown ? cursor : 0;
+  if (!IsBehindEndpoint(c.session)) return shown;
+  const uint64_t position = FromEndpointCursor(shown, c.keys.map().hash_seed);
+  return ReverseBits(position, kPositionBitsMax) << kDroppedCursorBits;
 }
 
 // False: the error is replied.
@@ -64,6 +66,26 @@ std::optional<uint64_t> ParseScanCursor(std::string_view word) {
   if (word.starts_with('+') || word == "-0") word.remove_prefix(1);
   while (word.size() > 1 && word[0] == '0') word.remove_prefix(1);
   return ParseUint64(word);
+}
+
+uint64_t ReverseBits(uint64_t value, int bits) {
+  uint64_t reversed = 0;
+  for (int bit = 0; bit < bits; ++bit) reversed = reversed << 1 | (value >> bit & 1);
+  return reversed;
+}
+
+uint64_t ToEndpointCursor(uint64_t position, uint64_t seed) {
+  if (position == 0) return 0;
+  const int spare_bits = kPositionBitsMax - static_cast<int>(std::bit_width(position));
+  const int steps = std::clamp(spare_bits / kStepBits, 0, kStepsMax);
+  const uint64_t hash = HashBytes(fmt::format_int(position).c_str(), HashBytes("scan", seed));
+  const uint64_t checksum = hash >> (64 - PositionShift(steps) + steps + 1);
+  return position << PositionShift(steps) | (checksum << 1 | 1) << steps;
+}
+
+uint64_t FromEndpointCursor(uint64_t cursor, uint64_t seed) {
+  const uint64_t position = cursor >> PositionShift(std::min(std::countr_zero(cursor), kStepsMax));
+  return ToEndpointCursor(position, seed) == cursor ? position : 0;
 }
 
 std::optional<uint64_t> ScanCursorAt(CommandContext& c, size_t at) {

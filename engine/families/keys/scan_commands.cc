@@ -21,14 +21,7 @@ constexpr uint64_t kPositionMask = (uint64_t{1} << Db::kScanCursorBits) - 1;
 
 uint64_t PlacesOf(const KeyMap& map) { return map.slots ? kSlotCount : map.shard_count; }
 
-// The low kScanCursorBits bits, the other way round.
-uint64_t Reversed(uint64_t position) {
-  uint64_t reversed = 0;
-  for (int bit = 0; bit < Db::kScanCursorBits; ++bit) {
-    reversed = reversed << 1 | (position >> bit & 1);
-  }
-  return reversed;
-}
+uint64_t Reversed(uint64_t position) { return ReverseBits(position, Db::kScanCursorBits); }
 
 uint64_t ToClient(uint64_t cursor, const KeyMap& map) {
   return Reversed(cursor & kPositionMask) * PlacesOf(map) + (cursor >> Db::kScanCursorBits);
@@ -41,21 +34,8 @@ uint64_t FromClient(uint64_t shown, const KeyMap& map) {
   return place << Db::kScanCursorBits | Reversed(position);
 }
 
-// Behind an endpoint the next call may meet another primary. The lowest digit of the cursor then tells whose tables it is about.
-constexpr uint64_t kFingerprintBase = 1 << 16;
-
-uint64_t FingerprintOf(const KeyMap& map) {
-  return HashBytes("scan", map.hash_seed + map.shard_count) % kFingerprintBase;
-}
-
-uint64_t ToEndpointClient(uint64_t shown, const KeyMap& map) {
-  return shown == 0 ? 0 : shown * kFingerprintBase + FingerprintOf(map);
-}
-
-// The cursor of another node begins the scan again.
-uint64_t FromEndpointClient(uint64_t shown, const KeyMap& map) {
-  return shown % kFingerprintBase == FingerprintOf(map) ? shown / kFingerprintBase : 0;
-}
+// Nodes have their keys in the same order if this is equal.
+uint64_t SeedOfOrder(const KeyMap& map) { return map.hash_seed + map.shard_count; }
 
 // nullopt: no cursor of ours.
 std::optional<uint32_t> ShardOfCursor(uint64_t cursor, const KeyMap& map) {
@@ -96,7 +76,7 @@ uint64_t ScanOneShard(CommandContext& c, uint32_t shard, uint64_t cursor, const 
 
 void ReplyScan(CommandContext& c, uint64_t cursor, const NextStep& found) {
   uint64_t shown = ToClient(cursor, c.keys.map());
-  if (ServesEndpoint(c.session)) shown = ToEndpointClient(shown, c.keys.map());
+  if (ServesEndpoint(c.session)) shown = ToEndpointCursor(shown, SeedOfOrder(c.keys.map()));
   c.reply.Array(2);
   c.reply.Bulk(fmt::format_int(shown).c_str());
   c.reply.Array(found.listed);
@@ -116,7 +96,7 @@ namespace handlers {
 void Scan(CommandContext& c) {
   std::optional<uint64_t> shown = ParseScanCursor(c.word(1));
   if (!shown) return c.reply.Error("ERR invalid cursor");
-  if (ServesEndpoint(c.session)) shown = FromEndpointClient(*shown, c.keys.map());
+  if (ServesEndpoint(c.session)) shown = FromEndpointCursor(*shown, SeedOfOrder(c.keys.map()));
   const std::optional<ScanOptions> options = ReadScanOptions(c.words, c.reply);
   if (!options) return;
   NextStep all_at_once;
@@ -126,7 +106,7 @@ void Scan(CommandContext& c) {
   std::optional<uint32_t> shard = ShardOfCursor(cursor, c.keys.map());
   if (!shard) return ReplyScan(c, 0, found);
   found.kept.set_limit(c.reply.out().limit());
-  // ScanShard does not know of fingerprints, so the first step may have the token of another shard.
+  // ScanShard does not know of checksums, so the first step may have the token of another shard.
   while (c.next == nullptr || *shard == found.shard) {
     const size_t wanted = std::min(options->count - found.done, kVisitedAtOnce.value());
     cursor = ScanOneShard(c, *shard, cursor, options->filter, wanted, &found);
