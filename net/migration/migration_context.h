@@ -42,6 +42,9 @@ class MigrationList {
   virtual void WatchJournal() = 0;
   // Drops the oldest finished migrations from the log.
   virtual void TrimLog() = 0;
+  // Both are those of SlotImports.
+  virtual void HideKeys() = 0;
+  virtual void HideKeysOf(const cluster::SlotSet& slots) = 0;
 
  protected:
   ~MigrationList() = default;
@@ -103,6 +106,9 @@ struct MigrationContext {
   MigrationTotals totals;
   // For each slot, the greatest epoch at the time when this shard last gave it up (OutcomeOf).
   std::map<SlotId, uint64_t> granted_at;
+  // The slots that were given up, until they are taken back or their keys are deleted. Those keys are hidden, so that only the
+  // node that serves a key expires or evicts it.
+  cluster::SlotSet leaving;
   bool ended = false;  // no more steps
   WaitQueue turn;      // fibers wait here until another fiber has finished a step
 };

@@ -109,12 +109,14 @@ void SlotExports::RunExport(Export& job) {
   context_.log().Notice("Slot migration {}: exporting slots {} to {}", row.name,
                         cluster::RangesText(row.slots), row.target.view());
   context_.list.WatchJournal();
+  if (job.machine.granted()) SetHidden(job, true);
   while (job.machine.next() != SlotExport::Step::kNone && !context_.ended) {
     CopyLibraries(job);
     Advance(job);
     Report(job);
   }
   // Also where it ends without an outcome: this node may lead again, and get these slots back.
+  if (!context_.ended) SetHidden(job, false);
   if (job.holds && !context_.ended) Release(job);
   if (context_.ended) return;
   context_.CountEnded(row);
@@ -367,6 +369,15 @@ void SlotExports::Release(Export& job) {
   context_.host.CarryOut();
 }
 
+void SlotExports::SetHidden(Export& job, bool hides) {
+  if (!context_.node.state(0).slot_rules || std::exchange(job.hides, hides) == hides) return;
+  context_.leaving = {};
+  for (const auto& other : exports_) {
+    if (other->hides) context_.leaving |= other->machine.row().slots;
+  }
+  hides ? context_.list.HideKeysOf(job.machine.row().slots) : context_.list.HideKeys();
+}
+
 void SlotExports::Pause(Export& job) {
   if (!AwaitTargetSaved(job)) return;
   // What the target's replicas and disk lag behind is caught up with before anybody waits.
@@ -383,6 +394,7 @@ void SlotExports::Pause(Export& job) {
       context_.Now() + Duration::Millis(context_.options().cluster_manual_failover_timeout);
   HoldAll();
   context_.host.CarryOut();
+  SetHidden(job, true);  // a deletion from here on might not reach the target
   AwaitStragglers(job);
   job.machine.OnPaused();
 }
@@ -529,6 +541,7 @@ void SlotExports::AskInHalves(Export& job) {
 
 void SlotExports::TakeBack(Export& job) {
   const MigrationRow& row = job.machine.row();
+  SetHidden(job, false);
   // The answer may have been on its way while this node was cut off and replaced. Its claim is one of all its slots: those that its
   // successor gave to others since would be taken from them.
   if (context_.Leads() && !context_.MayWrite() && !IsOfOwnShard(context_.view(), row.target)) {
@@ -562,6 +575,7 @@ void SlotExports::Delete(Export& job) {
     context_.replication.AppendOrder(SlotOrder("GONE", row.slots, row.target.view(), room));
     context_.host.DropSlots(row.slots);
   }
+  SetHidden(job, false);
   const ClusterNode* leader = LeaderFor(row.target);
   // Slots that were given up to another target may yet come back.
   const bool empty = context_.Leads() && !context_.view().self().owns_slots() &&
@@ -576,6 +590,7 @@ void SlotExports::Delete(Export& job) {
 
 void SlotExports::Withdraw(Export& job) {
   const MigrationRow& row = job.machine.row();
+  SetHidden(job, false);
   Release(job);
   if (job.established) RequestOutcome(job, context_.member()->view().Find(row.target));
   job.machine.OnWithdrawn();

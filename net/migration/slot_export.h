@@ -46,6 +46,7 @@ class SlotExports {
     Instant pause_until = Instant::Never();
     Instant report_at = Instant::Never();
     bool holds = false;
+    bool hides = false;  // its slots are in MigrationContext::leaving
     bool established = false;
     LibrarySet libraries = {};  // of this node, when they were last copied
   };
@@ -83,6 +84,8 @@ class SlotExports {
   void HoldAll();
   // Unpauses the clients of the export's slots.
   void Release(Export& job);
+  // Hides or shows the keys of the export's slots. Parks.
+  void SetHidden(Export& job, bool hides);
   void AwaitStragglers(const Export& job);
   std::string WhyNotGrant(const cluster::NodeId& target);
   void Grant(Export& job);

@@ -3,6 +3,7 @@
 #include <fmt/format.h>
 
 #include <algorithm>
+#include <set>
 #include <utility>
 
 #include "engine/base/knob.h"
@@ -38,6 +39,13 @@ constexpr Duration kReportAfter = Duration::Seconds(1);
 constexpr Duration kReportEvery = Duration::Seconds(5);
 // Between what is known of epochs and what a claim takes (Member::ClaimAbove), and as much again.
 constexpr uint64_t kEpochRoom = 64;
+
+// For Keyspace::set_hidden_slots.
+std::vector<bool> FlagsBySlot(const SlotSet& slots) {
+  std::vector<bool> by_slot(slots.empty() ? 0 : kSlotCount);
+  for (const SlotId slot : slots) by_slot[slot.value] = true;
+  return by_slot;
+}
 
 // Ranges from word `at` on. nullopt: they are none.
 std::optional<SlotSet> SlotsFrom(const ClusterCall& call, size_t at) {
@@ -338,7 +346,7 @@ void SlotImports::JudgeReplies() {
 // Those that are on their way here. A replica is not told of migrations, and need not be: what it holds of another shard's slots
 // is on its way to its primary, or from there, be it from the stream, a copy or its own disk.
 SlotSet SlotImports::HiddenSlots() {
-  SlotSet hidden;
+  SlotSet hidden = context_.leaving;
   for (const auto& job : imports_) {
     if (job->hidden) hidden |= job->machine.row().slots;
   }
@@ -363,13 +371,20 @@ void SlotImports::HideKeys() {
   const SlotSet hidden = HiddenSlots();
   if (hidden == hidden_) return;
   hidden_ = hidden;
-  std::vector<bool> by_slot;
-  if (!hidden.empty()) {
-    by_slot.resize(kSlotCount);
-    for (const SlotId slot : hidden) by_slot[slot.value] = true;
-  }
+  const std::vector<bool> by_slot = FlagsBySlot(hidden);
   context_.node.OnEveryShard(
       [&](uint32_t, Keyspace& keyspace) { keyspace.set_hidden_slots(by_slot); });
+}
+
+void SlotImports::HideKeysOf(const SlotSet& slots) {
+  ExecutorState& state = context_.node.state(0);
+  std::set<uint32_t> partitions;
+  for (const SlotId slot : slots) partitions.insert(state.key_map.ShardOfSlot(slot));
+  LockSet tokens(context_.node.env().executor(), state.partitions);
+  tokens.Collect({partitions.begin(), partitions.end()});
+  hidden_ |= slots;
+  const std::vector<bool> by_slot = FlagsBySlot(hidden_);
+  for (const uint32_t partition : partitions) state.keyspaces[partition]->set_hidden_slots(by_slot);
 }
 
 void SlotImports::OnRoutes() {

@@ -45,6 +45,8 @@ class SlotImports : private ReplySink {
   void OnRoutes();
   // Hides or shows the local keys according to slot ownership. Requires: no token is held. Parks.
   void HideKeys();
+  // The same for slots that have just been added to MigrationContext::leaving, without waiting for other partitions than theirs.
+  void HideKeysOf(const cluster::SlotSet& slots);
 
   MoveDurability& durability() { return durability_; }
 

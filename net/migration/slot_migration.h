@@ -60,6 +60,8 @@ class SlotMigrations : private JournalListener, private MigrationList {
   void OnCommand(DbIndex db, Words words, std::string_view raw);
   void WatchJournal() override;
   void TrimLog() override;
+  void HideKeys() override { imports_.HideKeys(); }
+  void HideKeysOf(const cluster::SlotSet& slots) override { imports_.HideKeysOf(slots); }
   std::string NewName();
   void AwaitFirstLease();
   Grants OpenGrants();

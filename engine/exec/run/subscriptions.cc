@@ -1,6 +1,7 @@
 #include "engine/exec/run/subscriptions.h"
 
 #include <algorithm>
+#include <utility>
 
 #include "engine/base/check.h"
 #include "engine/base/key_slot.h"
@@ -15,6 +16,13 @@ namespace {
 
 // More invalidations at once would stall the partitions, and could exceed the output limit of a feed.
 constexpr size_t kNamedKeysMax = 100'000;
+
+// Tells whether the node has deleted a key or field on its own. "del" follows the expiry of a hash's last field.
+bool IsOwnDeletion(const KeyEvent& event, const KeyEvent* previous) {
+  if (event.name == "expired" || event.name == "evicted" || event.name == "hexpired") return true;
+  return event.name == "del" && previous != nullptr && previous->name == "hexpired" &&
+         previous->key == event.key;
+}
 
 void BreakWatchesIn(Keyspace& keyspace, const SlotSet& slots, const cluster::SlotRoutes& routes) {
   for (uint32_t i = 0; i < keyspace.databases_used() && !keyspace.watch().empty(); ++i) {
@@ -125,14 +133,16 @@ void NoteRedirectedWrite(ExecutorState& state, DbIndex db, std::string_view name
 }
 
 void MarkEchoes(std::vector<KeyEvent>& events, const cluster::SlotRoutes& routes, bool moves) {
+  const KeyEvent* previous = nullptr;
   for (KeyEvent& event : events) {
+    const bool is_own = IsOwnDeletion(event, std::exchange(previous, &event));
     const SlotId slot = KeySlot(event.key);
     const bool imports = routes.importing.contains(slot);
     // A slot that moves in one piece has its keys here before it is owned.
-    const bool serves = routes.is_primary && (routes.ShardServes(slot) || imports);
-    const bool moved = moves && (imports || routes.migrating.contains(slot)) &&
-                       event.name != "expired" && event.name != "evicted";
-    event.is_echo = !serves || moved;
+    const bool serves = routes.ShardServes(slot) || imports;
+    const bool moved = moves && (imports || routes.migrating.contains(slot));
+    // Another node's keys are hidden here, and so neither expire nor are evicted. The routes may learn of a move only later.
+    event.is_echo = !routes.is_primary || (!is_own && (!serves || moved));
   }
 }
 
