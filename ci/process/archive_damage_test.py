@@ -96,7 +96,8 @@ class Damage(ArchiveCase):
     def test_a_lost_shard_costs_only_its_slots(self) -> None:
         nodes = [self.member(self.archiving()) for _ in range(2)]
         self.form(nodes)
-        self.connect(nodes[0]).run("MSET", LOW, "1", HIGH, "2")
+        nodes[0].ask("SET", LOW, "1")
+        nodes[1].ask("SET", HIGH, "2")
         self.mark(nodes[0], "both")
         history = nodes[1].info("persistence")["archive_history"]
         for node in nodes:

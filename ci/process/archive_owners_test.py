@@ -153,6 +153,7 @@ class Clusters(OwnersCase):
     def cluster(self, value: str) -> list[Server]:
         nodes = [self.member(self.archiving()) for _ in range(2)]
         self.form(nodes)
+        nodes[0].ask("CONFIG", "SET", "endpoint-split-commands", "yes")
         self.assertEqual(self.connect(nodes[0]).run("MSET", LOW, value, HIGH, value), "OK")
         self.assertEqual(self.connect(nodes[0]).run("ACL", "SETUSER", value), "OK")
         self.mark(nodes[0], value)

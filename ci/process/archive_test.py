@@ -243,7 +243,7 @@ class Cluster(ArchiveCase):
     def test_backup_and_restore_go_through_an_endpoint_that_alone_speaks_tls(self) -> None:
         certificates = Certificates(self.path("certificates"))
         certificates.make("node")
-        flags = {**certificates.flags("node", 0), "endpoint-tls": "yes"}
+        flags = {**certificates.flags("node", 0), "endpoint-tls": "yes", "endpoint-split-commands": "yes"}
         nodes = [self.member(flags) for _ in range(2)]
         self.form(nodes)
         wire, endpoint = self.connect(nodes[0], tls=certificates.client("node")), f"{HOST}:{self.ports[nodes[0].port][0]}"

@@ -24,7 +24,8 @@ def names(keys):
 
 class WholeCase(EndpointCase):
     def endpoint(self, **flags):
-        server = self.member({"cluster-databases": "2", **{name.replace("_", "-"): value for name, value in flags.items()}})
+        server = self.member({"cluster-databases": "2", "endpoint-split-commands": "yes",
+                              **{name.replace("_", "-"): value for name, value in flags.items()}})
         server.endpoint = self.ports[server.port][0]
         return server
 
@@ -93,6 +94,12 @@ class ThreeShards(WholeCase):
         self.servers[0].ask("CONFIG", "SET", "endpoint-split-commands", "no")
         self.assert_error(near.run("MGET", "a", "b"), "^CROSSSLOT")
         self.assertEqual(near.run("MGET", "{a}1", "{a}2"), [None, None])
+        self.servers[0].ask("CONFIG", "SET", "endpoint-split-commands", "auto")
+        self.assert_error(near.run("MSET", "a", 1, "b", 2), "^CROSSSLOT .* endpoint-split-commands yes$")
+        for line in ("MSETNX a 1 b 2", "MSETEX 2 a 1 b 2", "JSON.MSET a $ 1 b $ 2"):
+            self.assert_error(near.run(*line.split()), "^CROSSSLOT .* same slot$")
+        self.assertEqual(pipeline(near, ("MSET", "{a}1", 1, "{a}2", 2), ("MGET", "{a}1", "b"), ("DEL", "{a}2", "b"), ("DBSIZE",)),
+                         ["OK", [b"1", None], 1, 1])
         self.servers[0].ask("CONFIG", "SET", "endpoint-split-commands", "yes")
 
     def at_rest_rights_are_checked_before_any_part(self, near, far):
@@ -337,7 +344,7 @@ class MovesAndFailures(WholeCase):
 
 class SingleShard(WholeCase):
     def test_it_is_one_server_in_transactions_too(self):
-        primary, replica = servers = [self.endpoint(cluster_single_shard="yes") for _ in range(2)]
+        primary, replica = servers = [self.endpoint(cluster_single_shard="yes", endpoint_split_commands="auto") for _ in range(2)]
         self.form([primary], [(replica, primary)])
         wires = [self.connect(server) for server in servers]
         wire = wires[1]

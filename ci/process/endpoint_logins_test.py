@@ -141,7 +141,8 @@ class OwnersCheckRights(LoginCase):
         low, high, proxy = self.member(SECRET), self.member(SECRET), self.member({**SECRET, "endpoint-only": "yes"})
         self.form([low, high], others=[proxy])
         wire = self.connect(proxy)
-        self.assert_ok(wire, "MSET", LOW, 1, HIGH, 2)
+        self.assert_ok(wire, "SET", LOW, 1)
+        self.assert_ok(wire, "SET", HIGH, 2)
         self.assertEqual(wire.run("DBSIZE"), 2)
         for right, line in (("flushall", "FLUSHALL"), ("flushdb", "FLUSHDB ASYNC"), ("keys", "KEYS *"), ("scan", "SCAN 0 COUNT 100"),
                             ("dbsize", "DBSIZE"), ("randomkey", "RANDOMKEY"), ("mget", f"MGET {LOW} {HIGH}"), ("save", "SAVE"),

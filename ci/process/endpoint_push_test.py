@@ -1,5 +1,6 @@
 """Subscriptions, keyspace notifications and client-side caching through an endpoint, and nodes that are only endpoints."""
 
+import contextlib
 import signal
 import socket
 import unittest
@@ -231,6 +232,48 @@ class Subscriptions(PushCase):
         fresh = self.add_node()
         self.move_whole(HIGH, self.high, fresh)
         check("in a new shard")
+
+    def subscriber(self):
+        client = self.client(self.proxy)
+        client.listen("SUBSCRIBE", "news")
+        return client
+
+    def assert_closed(self, client):
+        self.assertRaises((WireError, ConnectionResetError), client.read_raw)
+
+    def test_a_subscriber_that_may_have_missed_a_message_is_closed(self):
+        self.build()
+        self.await_feeds(self.proxy)
+        client, other = self.subscriber(), self.client(self.proxy)
+        self.high.ask("CLIENT", "KILL", "TYPE", "pubsub")
+        self.assert_closed(client)
+        self.assertEqual(other.run("PING"), "PONG")
+
+        self.await_feeds(self.proxy)
+        early = self.subscriber()
+        with self.high.wire() as publisher:
+            publisher.run("PING")
+            self.high.suspend()
+            late = self.subscriber()  # confirmed without that node
+            publisher.send(encode(["PUBLISH", "news", "race"]))
+            self.high.process.send_signal(signal.SIGCONT)
+        self.assertEqual(early.next_push()[2], b"race")
+        with contextlib.suppress(WireError, ConnectionResetError):
+            self.assertEqual(late.next_push()[2], b"race")
+        self.assertEqual(early.heard(), [])
+        self.replica.kill()
+        self.assert_closed(early)
+
+    def test_a_subscriber_outlasts_a_planned_restart(self):
+        self.build()
+        self.await_feeds(self.proxy)
+        client = self.subscriber()
+        self.replica.ask("PUBLISH", "news", "before")
+        self.replica.stop()
+        self.servers[2] = self.replica = self.member(self.FLAGS, folder=self.replica.folder, port=self.replica.port)
+        self.await_feeds(self.proxy)
+        self.replica.ask("PUBLISH", "news", "after")
+        self.assertEqual([push[2] for push in client.fed()], [b"before", b"after"])
 
 
 class Caching(PushCase):

@@ -71,7 +71,8 @@ class EndpointStops(StopCase):
         self.assertEqual(local.read_until_closed(), b"")
 
     def test_a_silent_owner_holds_up_neither_the_stop_nor_other_replies(self):
-        low, high, proxy = self.member(PATIENT), self.member(PATIENT), self.member({**PROXY, "shutdown-timeout": "1"})
+        low, high = self.member(PATIENT), self.member(PATIENT)
+        proxy = self.member({**PROXY, "shutdown-timeout": "1", "endpoint-strict-order": "no"})
         self.form([low, high], others=[proxy])
         low.ask("RPUSH", LOW, "job")
         wire = self.connect(proxy)

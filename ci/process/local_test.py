@@ -21,7 +21,7 @@ LOOPBACK = "0100007F"
 
 def write_keys(parent, prefix, count):
     with parent.wire() as wire:
-        assert wire.run("MSET", *(word for i in range(count) for word in (f"{prefix}{i}", str(i)))) == "OK"
+        assert all(wire.run("SET", f"{prefix}{i}", i) == "OK" for i in range(count))
 
 
 def page_of(port, path):

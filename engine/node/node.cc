@@ -283,7 +283,7 @@ void Node::JoinScriptHomes() {
 }
 
 void Node::MakeChannels(const KeyMap& key_map) {
-  pubsub_ = std::make_unique<PubSub>(env_.executor(), key_map);
+  pubsub_ = std::make_unique<PubSub>(env_.executor(), env_.clock(), key_map);
   monitors_ = std::make_unique<Monitors>(
       env_.executor(), *pubsub_, [this](bool monitored) { Here().state.monitored = monitored; });
   invalidations_ = std::make_unique<Invalidations>(

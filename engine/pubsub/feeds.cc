@@ -81,9 +81,13 @@ uint64_t CountMatches(const WantedNames& patterns, std::string_view channel) {
 
 }  // namespace
 
-Feeds::Feeds(env::Executor& executor,
+Feeds::Feeds(env::Executor& executor, env::Clock& clock,
              const std::vector<std::unique_ptr<ChannelRegistry>>& registries)
-    : executor_(executor), registries_(registries), links_(executor.Count()) {}
+    : executor_(executor),
+      clock_(clock),
+      registries_(registries),
+      links_(executor.Count()),
+      last_messages_(executor.Count()) {}
 
 void Feeds::Open(Session& session) {
   CHECK(session.handle != nullptr);
@@ -111,6 +115,11 @@ bool Feeds::ListensToPrefixes(ClientId feed) const {
 
 void Feeds::Forget(ClientId feed) { CHECK(feeds_.erase(feed.value) == 1); }
 
+std::optional<Duration> Feeds::SinceLastMessage() const {
+  const Instant last = std::ranges::max(last_messages_, {}, &LastMessage::at).at;
+  return last == Instant::Past() ? std::nullopt : std::optional(clock_.Now() - last);
+}
+
 bool Feeds::Close(const Session& session) {
   return links_[executor_.Current()].erase(session.id.value) == 1;
 }
@@ -136,7 +145,14 @@ void Feeds::AddNames(ChannelKind kind, std::set<std::string>* names) const {
   }
 }
 
+void Feeds::NoteMessage() { last_messages_[executor_.Current()].at = clock_.Now(); }
+
+void Feeds::TellMessage(std::string_view channel, std::string_view message) {
+  TellChannel(feed_word::kMessage, channel, message);
+}
+
 uint64_t Feeds::TellShardMessage(std::string_view channel, std::string_view message) {
+  NoteMessage();
   for (const auto& [id, feed] : feeds_) {
     if (!feed.Of(WantKind::kShardChannel).contains(channel)) continue;
     Send(id, feed, EncodeFeedMessage(feed_word::kShardMessage, channel, message));
@@ -145,10 +161,15 @@ uint64_t Feeds::TellShardMessage(std::string_view channel, std::string_view mess
 }
 
 void Feeds::TellEvent(std::string_view channel, std::string_view message) {
+  TellChannel(feed_word::kEvent, channel, message);
+}
+
+void Feeds::TellChannel(std::string_view word, std::string_view channel, std::string_view message) {
+  NoteMessage();
   for (const auto& [id, feed] : feeds_) {
     const bool wanted = feed.Of(WantKind::kChannel).contains(channel) ||
                         CountMatches(feed.Of(WantKind::kPattern), channel) > 0;
-    if (wanted) Send(id, feed, EncodeFeedMessage(feed_word::kEvent, channel, message));
+    if (wanted) Send(id, feed, EncodeFeedMessage(word, channel, message));
   }
 }
 

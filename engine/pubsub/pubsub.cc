@@ -23,8 +23,8 @@ struct PubSub::Delivery : env::Task {
   static void Drop(env::Task* task) { delete static_cast<Delivery*>(task); }
 };
 
-PubSub::PubSub(env::Executor& executor, const KeyMap& key_map)
-    : executor_(executor), key_map_(key_map) {
+PubSub::PubSub(env::Executor& executor, env::Clock& clock, const KeyMap& key_map)
+    : executor_(executor), key_map_(key_map), feeds_(executor, clock, registries_) {
   const auto executors = static_cast<uint32_t>(executor.Count());
   for (uint32_t i = 0; i < executors; ++i) {
     registries_.push_back(std::make_unique<ChannelRegistry>(executor, i));
@@ -220,9 +220,9 @@ void PubSub::ReleaseRemoteMessages() {
     DeliverEverywhere({kind, channel, text, hearers});
 }
 
-void PubSub::DeliverFromBus(bool sharded, std::string_view channel, std::string_view message) {
-  if (!sharded) return DeliverEverywhere({ChannelKind::kChannel, channel, message});
-  DeliverEverywhere({ChannelKind::kShardChannel, channel, message, Hearers::kOfNormalPort});
+void PubSub::DeliverFromBus(ChannelKind kind, std::string_view channel, std::string_view message,
+                            Hearers hearers) {
+  DeliverEverywhere({kind, channel, message, hearers});
 }
 
 void PubSub::DeliverFromFeed(ChannelKind kind, std::string_view channel, std::string_view message) {

@@ -30,7 +30,7 @@ namespace norn {
 
 class PubSub {
  public:
-  PubSub(env::Executor& executor, const KeyMap& key_map);
+  PubSub(env::Executor& executor, env::Clock& clock, const KeyMap& key_map);
   ~PubSub();
 
   uint32_t ShardOf(std::string_view channel) const {
@@ -90,8 +90,9 @@ class PubSub {
   void TellEvents(uint32_t shard, const std::vector<KeyEvent>& events, uint32_t wanted);
 
   // ---- executor 0 ----
-  // What another node published.
-  void DeliverFromBus(bool sharded, std::string_view channel, std::string_view message);
+  // What another node published. `hearers`: kOfNormalPort if the message also comes by a feed.
+  void DeliverFromBus(ChannelKind kind, std::string_view channel, std::string_view message,
+                      Hearers hearers);
   // What another node pushed for the clients of this node's endpoint.
   void DeliverFromFeed(ChannelKind kind, std::string_view channel, std::string_view message);
   // Between these two calls the messages of other nodes wait. They take no lock, so they could miss a client that moves.
@@ -131,7 +132,7 @@ class PubSub {
   ChannelDirectory shared_directory_;  // changes under every token, and is read under any
   std::vector<char> interested_;       // executor 0's: which executors have subscribers at all
   std::optional<std::vector<HeldMessage>> held_;  // executor 0's; set by HoldRemoteMessages
-  Feeds feeds_{executor_, registries_};
+  Feeds feeds_;
   Wants wants_{executor_};
 };
 

@@ -92,11 +92,19 @@ class Client : public ClientHandle {
   std::string pushed_;
 };
 
+class HandClock final : public env::Clock {
+ public:
+  Instant Now() override { return now; }
+  WallTime Wall() override { return {}; }
+
+  Instant now = {};
+};
+
 class PubSubTest : public ::testing::Test {
  protected:
   static constexpr uint32_t kExecutors = 3;
 
-  PubSubTest() : pubsub_(executors_, KeyMap{.hash_seed = 7, .shard_count = kExecutors}) {}
+  PubSubTest() : pubsub_(executors_, clock_, KeyMap{.hash_seed = 7, .shard_count = kExecutors}) {}
 
   // As the client's executor does it.
   bool Subscribe(Client& client, size_t executor, ChannelKind kind, std::string_view name) {
@@ -112,6 +120,7 @@ class PubSubTest : public ::testing::Test {
     return receivers;
   }
 
+  HandClock clock_;
   HandExecutors executors_{kExecutors};
   PubSub pubsub_;
   Client a_{1}, b_{2}, c_{3};
@@ -226,14 +235,24 @@ TEST_F(PubSubTest, LostShardChannelsAreToldOf) {
   EXPECT_EQ(pubsub_.Subscribers(ChannelKind::kShardChannel, "mine"), 1u);
 }
 
+TEST_F(PubSubTest, FeedsKnowTheLastMessageOfAnyExecutorThoughNoneWantedIt) {
+  EXPECT_EQ(pubsub_.feeds().SinceLastMessage(), std::nullopt);
+  for (const size_t executor : {2, 1}) {
+    executors_.current = executor;
+    pubsub_.feeds().TellMessage("news", "x");
+    clock_.now = clock_.now + Duration::Seconds(3);
+  }
+  EXPECT_EQ(pubsub_.feeds().SinceLastMessage(), Duration::Seconds(3));
+}
+
 TEST_F(PubSubTest, TheBusReachesOnlyExecutorsWithSubscribers) {
   Subscribe(a_, 2, ChannelKind::kChannel, "news");
   executors_.current = 0;
-  pubsub_.DeliverFromBus(false, "news", "x");
+  pubsub_.DeliverFromBus(ChannelKind::kChannel, "news", "x", Hearers::kAll);
   EXPECT_EQ(executors_.posts.size(), 1u);
   executors_.RunAll();
   EXPECT_THAT(a_.sent, ElementsAre("*3 $7 message $4 news $1 x "));
-  pubsub_.DeliverFromBus(true, "news", "x");
+  pubsub_.DeliverFromBus(ChannelKind::kShardChannel, "news", "x", Hearers::kOfNormalPort);
   executors_.RunAll();
   EXPECT_EQ(a_.sent.size(), 1u);  // a shard channel of the same name is another one
 }
@@ -271,7 +290,7 @@ TEST_F(FeedTest, AShardMessageOfTheBusIsNotForTheEndpoint) {
   Subscribe(b_, 1, ChannelKind::kShardChannel, "s");
   pubsub_.feeds().Set(c_.session().id, {WantKind::kShardChannel, "s"}, 1);
   executors_.current = 0;
-  pubsub_.DeliverFromBus(/*sharded=*/true, "s", "bus");
+  pubsub_.DeliverFromBus(ChannelKind::kShardChannel, "s", "bus", Hearers::kOfNormalPort);
   pubsub_.DeliverFromFeed(ChannelKind::kShardChannel, "s", "feed");
   executors_.RunAll();
   EXPECT_EQ(a_.sent, std::vector<std::string>{"*3 $8 smessage $1 s $4 feed "});

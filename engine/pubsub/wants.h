@@ -1,6 +1,6 @@
 #pragma once
 // What the clients of this node's endpoint want to hear from other nodes, counted. net/endpoint/push tells each node, whose feeds (feeds.h)
-// then send it. The cluster bus brings the messages of PUBLISH, so for those the wants serve only to count subscribers.
+// then send it.
 //
 // Never parks.
 

@@ -91,6 +91,8 @@ class ClientExtension {
   virtual void Tick() = 0;
   // The connection is closed, and a wait for its sake should end.
   virtual void OnKill() = 0;
+  // The reply of a write is replaced by -UNCOMMITTED, and has not been sent yet. Other fibers may run meanwhile.
+  virtual void OnUncommittedWrite() {}
   virtual bool MayMove() const = 0;
   // The connection ends, or leaves for another executor.
   virtual void Leave() = 0;

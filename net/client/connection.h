@@ -129,6 +129,10 @@ class Connection final : public LoginHandle, private ReplySink {
            (client_.area != nullptr && client_.area->replies.whole_bytes() > 0);
   }
 
+  // Returns true if more of the client's requests have arrived. `ran`: the commands that the service
+  // is running; empty outside of its Run. Requires runs_commands. Other fibers may run meanwhile.
+  bool HasInputBehind(std::span<const RawCommand> ran);
+
   // ---- LoginHandle and ClientHandle ----
   Session& session() override { return client_.session; }
   ClientLogin& login() override { return login_; }

@@ -213,6 +213,13 @@ bool Connection::RunBatch(WorkArea& area) {
   return !client_.closing;
 }
 
+bool Connection::HasInputBehind(std::span<const RawCommand> ran) {
+  const WorkArea& area = *client_.area;
+  if (!ran.empty() && &ran.back() != &area.commands.back()) return true;
+  const size_t ran_bytes = ran.empty() ? 0 : area.batch_bytes;
+  return area.input.size() > ran_bytes || !reader_.buffered().empty() || !IsSilent();
+}
+
 bool Connection::ResumeSuspended(WorkArea& area) {
   std::unique_ptr<SuspendedCommand> command = std::move(suspended_);
   EndWaitWithoutFiber(session());
@@ -274,7 +281,8 @@ void Connection::SetDurability(Durability durability) {
 
 bool Connection::Drain() {
   drained_at_ = session().net_input_bytes;
-  if (session().wrote) {
+  const bool wrote = session().wrote;
+  if (wrote) {
     session().wrote = false;
     session().wrote_before = true;
     if (!std::exchange(is_answerable_, false)) client_.node.AwaitAnswerableInBatch(session());
@@ -283,6 +291,7 @@ bool Connection::Drain() {
   const bool committed = commit_.Await(session(), client_.area->replies);
   // The endpoint of a single shard closes the connection, as a standalone server that fails does.
   if (!committed && session().endpoint.client != nullptr && state().single_server) Kill(false);
+  if (!committed && wrote && client_.extension != nullptr) client_.extension->OnUncommittedWrite();
   sender_.TakePushes(client_.area->replies);
   if (client_.area->replies.exceeded()) {
     limiter_.CloseOverLimit();

@@ -8,6 +8,7 @@
 #include "engine/base/overloaded.h"
 #include "engine/cluster/bus/bus_codec.h"
 #include "engine/cluster/bus/norn_words.h"
+#include "engine/cluster/names/features.h"
 #include "engine/exec/memory/memory_budget.h"
 #include "engine/fiber/spawn.h"
 
@@ -17,6 +18,14 @@ namespace {
 // An action of the second queue is awaited in its place for this long, as if it took no time.
 constexpr Duration kShortEvent = Duration::Millis(10);
 constexpr Duration kLastCommit = Duration::Seconds(1);
+
+// The endpoint's clients get shard messages by a feed, and since 0.8.0 also the messages of PUBLISH (engine/pubsub/feeds.h).
+void DeliverFromBus(PubSub& pubsub, const cluster::member_action::Deliver& deliver) {
+  const bool comes_by_feed = deliver.sharded || deliver.sender_level >= cluster::kProcessIdsLevel;
+  pubsub.DeliverFromBus(deliver.sharded ? ChannelKind::kShardChannel : ChannelKind::kChannel,
+                        deliver.channel, deliver.message,
+                        comes_by_feed ? Hearers::kOfNormalPort : Hearers::kAll);
+}
 
 bool AnnouncesFailure(const cluster::MemberAction& queued) {
   const auto* const send = std::get_if<cluster::member_action::Send>(&queued);
@@ -157,7 +166,7 @@ bool ActionRunner::DoNow(const cluster::MemberAction& next) {
         return !save.durable || parts_.saver.saved_version() >= save.version;
       },
       [this](const action::Deliver& deliver) {
-        context_.node.pubsub().DeliverFromBus(deliver.sharded, deliver.channel, deliver.message);
+        DeliverFromBus(context_.node.pubsub(), deliver);
         return true;
       },
       []<OneOf<action::Follow, action::BecomePrimary, action::PauseWrites, action::ResumeWrites,

@@ -639,6 +639,7 @@ std::string Cluster::State() {
 }
 
 void Cluster::Publish(bool sharded, std::string_view channel, std::string_view message) {
+  if (!sharded) node_.pubsub().feeds().TellMessage(channel, message);
   PostCall(node_.env().executor(), 0,
            [this, sharded, channel = std::string(channel), message = std::string(message)] {
              if (member_ == nullptr || ended_) return;

@@ -3,6 +3,8 @@
 
 #include <algorithm>
 
+#include "net/client/connection.h"
+
 namespace norn::net::endpoint {
 namespace {
 
@@ -77,6 +79,25 @@ void Client::AbandonStreams() {
   for (const std::unique_ptr<Stream>& stream : streams_) {
     if (!stream->idle()) stream->Abandon();
   }
+}
+
+void Client::Halt(std::string_view error) {
+  if (hub().state().options().endpoint_strict_order && halt_ != kAfterUnknownWrite) halt_ = error;
+}
+
+void Client::EndHaltIfAnswered(std::span<const RawCommand> ran) {
+  CHECK(!halt_.empty());
+  if (static_cast<Connection*>(session_.handle)->HasInputBehind(ran)) {
+    halt_closes_ = true;
+    return;
+  }
+  session_.close_after_reply |= halt_closes_ || session_.reply_mode == ReplyMode::kOff;
+  halt_ = {};
+}
+
+void Client::OnUncommittedWrite() {
+  Halt(kAfterUnknownWrite);
+  if (!running_ && !halt_.empty()) EndHaltIfAnswered({});
 }
 
 void Client::AwaitStop() {

@@ -9,14 +9,23 @@
 #include <optional>
 #include <set>
 #include <span>
+#include <string_view>
 #include <utility>
 #include <vector>
 
+#include "engine/exec/admit/command_service.h"
 #include "engine/session/client_registry.h"
 #include "net/endpoint/hub.h"
 #include "net/endpoint/stream.h"
 
 namespace norn::net::endpoint {
+
+// The errors of a halted pipeline's writes. Cluster clients repeat a command after CLUSTERDOWN, which is right only if they repeat the
+// earlier write too.
+inline constexpr std::string_view kAfterUnknownWrite =
+    "NOTRUN An earlier write of this pipeline has an unknown outcome (endpoint-strict-order)";
+inline constexpr std::string_view kAfterUnservedWrite =
+    "CLUSTERDOWN No node has served an earlier write of this pipeline (endpoint-strict-order)";
 
 // If the session's command waits for keys on this node, ends that wait, so that the command is returned unless it is served already.
 // Returns whether it waits. Requires that a LocalRunner runs the command. Never parks.
@@ -91,6 +100,16 @@ class Client final : public ClientExtension, private StreamOwner, private Blocke
   // The replies that it held are in the connection's output now.
   void ReleaseReplies() { held_bytes_ = 0; }
 
+  // ---- a write that has failed (endpoint-strict-order) ----
+  // From now on the writes of the pipeline are refused with `error`, a constant.
+  void Halt(std::string_view error);
+  // Returns that error; empty if writes may run.
+  std::string_view halt() const { return halt_; }
+  // Call before the last replies so far leave. A client that has sent nothing behind `ran` learns of the failure before its next write,
+  // so the halt ends. No one can tell where a longer pipeline ends, so its connection is closed once all that has arrived is answered.
+  // Requires a halt. Other fibers may run meanwhile.
+  void EndHaltIfAnswered(std::span<const RawCommand> ran);
+
   // ---- a planned stop of this node ----
   // Whether it has commands that have begun and are not answered.
   void set_running(bool running) { running_ = running; }
@@ -105,6 +124,7 @@ class Client final : public ClientExtension, private StreamOwner, private Blocke
   size_t memory_bytes() const override;
   void Tick() override;
   void OnKill() override;
+  void OnUncommittedWrite() override;
   bool MayMove() const override;
   void Leave() override { streams_.clear(); }
 
@@ -130,6 +150,8 @@ class Client final : public ClientExtension, private StreamOwner, private Blocke
   size_t held_bytes_ = 0;
   std::optional<env::FiberId> waiter_;
   std::optional<End> unblocked_;
+  std::string_view halt_;
+  bool halt_closes_ = false;
   Loss loss_ = Loss::kNone;
   Wait wait_ = Wait::kReplies;
   bool waits_long_ = false;

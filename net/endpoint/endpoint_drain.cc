@@ -6,6 +6,8 @@
 
 #include "engine/fiber/gather.h"
 #include "engine/fiber/spawn.h"
+#include "engine/pubsub/feeds.h"
+#include "engine/session/peer_link.h"
 #include "net/client/connection.h"
 #include "net/endpoint/client.h"
 
@@ -19,6 +21,7 @@ constexpr Duration kDrainedClientsStay = Duration::Seconds(1);
 // For reads that still run, and then for the other endpoints to close their links.
 constexpr Duration kLastReadsWait = Duration::Millis(100);
 constexpr Duration kLinksCloseWait = Duration::Millis(900);
+constexpr Duration kFeedsCloseWait = Duration::Millis(100);
 constexpr Duration kLinksClosePoll = Duration::Millis(1);
 
 // Requires the handle of an endpoint's client or of a forwarded session.
@@ -110,8 +113,38 @@ void EndpointDrain::CloseClientsLater() {
   });
 }
 
-// An exit with unread input resets a link, which may lose the replies in it.
 void EndpointDrain::Close() {
+  FinishLinks();
+  FinishFeeds();
+}
+
+// D4. Writes and PUBLISH are held by now. An endpoint closes its feed when it has read the goodbye.
+void EndpointDrain::FinishFeeds() {
+  ByteBuffer goodbye;
+  ReplyWriter writer(goodbye, Resp::k3);
+  writer.Push(1);
+  writer.Bulk(feed_word::kGoodbye);
+  const auto say_goodbye = [&](uint32_t i) {
+    size_t feeds = 0;
+    for (const auto& [id, handle] : node_.clients().registry(i)) {
+      const PeerLink* const peer = PeerOf(handle->session());
+      if (peer == nullptr || peer->kind() != LinkKind::kEndpoint) continue;
+      node_.pubsub().registry(i).Send(*handle, goodbye.view());
+      ++feeds;
+    }
+    return feeds;
+  };
+  env::Env& env = node_.env();
+  const StopPhase phase = endpoint_.hub(0).stop_phase();
+  const Instant until = env.clock().Now() + kFeedsCloseWait;
+  while (SumIn(phase, say_goodbye) > 0 && env.clock().Now() < until) {
+    ports_.close(/*only_endpoint=*/false);
+    env.executor().Park(env.clock().Now() + kLinksClosePoll);
+  }
+}
+
+// An exit with unread input resets a link, which may lose the replies in it.
+void EndpointDrain::FinishLinks() {
   env::Env& env = node_.env();
   const auto links = [this](uint32_t i) { return endpoint_.hub(i).incoming_links().size(); };
   if (SumIn(StopPhase::kDrained, links) == 0) return;

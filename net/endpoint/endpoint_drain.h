@@ -4,6 +4,7 @@
 //   D1  A command of this endpoint's clients that has taken effect is answered before the exit, unless the time limit expires.
 //   D2  So is a command of another endpoint. What this node will not run is returned, so that the endpoint repeats it.
 //   D3  A blocked pop that is cancelled gets no reply, as on one server. It keeps waiting if the stop is aborted.
+//   D4  Each feed ends with a goodbye, so that the subscribers of other endpoints stay connected (H4 of push/feed_hub.h).
 //
 // Runs on executor 0.
 
@@ -43,6 +44,8 @@ class EndpointDrain final : public ClientDrain {
   size_t PollForwarded(uint32_t executor);
   bool HasAnsweredForwarded(uint32_t executor);
   void CloseClientsLater();
+  void FinishLinks();
+  void FinishFeeds();
 
   Node& node_;
   endpoint::Endpoint& endpoint_;

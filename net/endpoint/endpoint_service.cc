@@ -17,6 +17,28 @@ namespace {
 // So many bytes of replies leave before the next wave is sent.
 constexpr size_t kWaveReplyBytes = 256 * 1024;
 
+// Tells whether the command, or the wave that it begins, may have an effect at another node.
+bool MayWriteElsewhere(Pipeline& pipeline, const Plan& plan) {
+  switch (plan.way) {
+    case Way::kRefused:
+    case Way::kCrossSlot:
+    case Way::kHalted:
+    case Way::kQueue:
+    case Way::kWatch:
+    case Way::kWait:
+      return false;
+    case Way::kHere:
+      if (!plan.spec->Has(kOpensMulti)) return false;
+      break;
+    default:
+      break;
+  }
+  const ClusterMap& map = pipeline.hub().map();
+  if (!plan.slot && !pipeline.state().single_server) return true;
+  const MapNode* const owner = map.OwnerOf(plan.slot.value_or(SlotId{0}));
+  return plan.way == Way::kSplit || owner == nullptr || owner->id != map.self();
+}
+
 }  // namespace
 
 void EndpointService::Run(std::span<const RawCommand> commands, Session& session,
@@ -25,6 +47,7 @@ void EndpointService::Run(std::span<const RawCommand> commands, Session& session
   pipeline_.client().set_running(true);
   RunCommands(reply);
   pipeline_.client().set_running(false);
+  if (!pipeline_.client().halt().empty()) pipeline_.client().EndHaltIfAnswered(commands);
 }
 
 void EndpointService::RunCommands(ReplyWriter& reply) {
@@ -42,6 +65,10 @@ void EndpointService::RunCommands(ReplyWriter& reply) {
       hub_.node().shared_config()->CacheScript(*script);
       if (session.close_after_reply) return;
       plan = MakePlan(pipeline_);  // its rights may have changed meanwhile
+    }
+    if (pipeline_.HasUnconfirmedWrites() && MayWriteElsewhere(pipeline_, plan)) {
+      if (!sink.Drain() || session.close_after_reply) return;
+      plan = MakePlan(pipeline_);
     }
     if (!waves_.Run(plan)) RunAlone(plan);
     if (std::vector<NodeId>& nodes = pipeline_.client().written_while_caching(); !nodes.empty()) {
@@ -121,6 +148,8 @@ void EndpointService::Follow(const Plan& plan) {
       return pipeline_.Forward(Target::Slot(*plan.slot));
     case Way::kCrossSlot:
       return pipeline_.Refuse(kCrossSlot);
+    case Way::kHalted:
+      return pipeline_.Refuse(pipeline_.client().halt());
     case Way::kQueue:
       return QueueForExec(pipeline_);
     case Way::kWatch:

@@ -282,6 +282,7 @@ void Forwarder::Repeat(Job& job) {
     } else if (client_->gone()) {
       GiveUp(job, {});
     } else if (job.place == Job::Place::kThere) {
+      if (!AwaitsOwnWrites(job)) break;
       client_->ResumeStreams();
       SendOne(job);
       AwaitFrom(job);
@@ -300,6 +301,28 @@ void Forwarder::Repeat(Job& job) {
   job.command = command;
   if (troubled && job.outcome.value_or(Call::Outcome::kAnswered) == Call::Outcome::kAnswered) {
     troubled_since_.reset();
+  }
+}
+
+// Earlier jobs of the round may have run here, and this write must not overtake their commit.
+bool Forwarder::AwaitsOwnWrites(Job& job) {
+  if (!job.ordered || job.repeatable || !hub_.state().options().endpoint_strict_order) return true;
+  if (!local_.ConfirmWrites()) {
+    GiveUp(job, {});
+  } else if (!client_->halt().empty()) {
+    RefuseWrites({&job, 1});
+  }
+  return !job.outcome;
+}
+
+void Forwarder::RefuseWrites(std::span<Job> jobs) {
+  CHECK(!client_->halt().empty());
+  for (Job& job : jobs) {
+    const bool has_not_run =
+        job.exchange.state == State::kIdle || job.exchange.state == State::kReturned;
+    if (job.outcome || !job.ordered || job.repeatable || !has_not_run) continue;
+    job.exchange.Return({.why = Why::kRefused, .error = std::string(client_->halt())});
+    GiveUp(job, *job.exchange.returned);
   }
 }
 

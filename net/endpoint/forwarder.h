@@ -9,6 +9,7 @@
 //       flight while a job is retried. A lost read is not retried after a later write that may have run.
 //   K3  No redirect, TRYAGAIN or error about a node's role reaches the client.
 //   K4  A retried command keeps its meaning: it gets the rest of its timeout, and reads from the same position.
+//   K5  An `ordered` write is not sent or retried once the client is halted (Client::Halt).
 //
 // Belongs to one executor, and serves one client at a time.
 
@@ -103,6 +104,8 @@ class Forwarder {
     if (job.exchange.state != Exchange::State::kAnswered) Repeat(job);
     if (!job.outcome) NoteAnswer(job);
   }
+  // K5: gives the writes among `jobs` that have not run the client's error. Requires a halted client.
+  void RefuseWrites(std::span<Job> jobs);
   void EndRound();
 
   // Runs all of the steps above for the jobs that were added. Parks.
@@ -127,7 +130,8 @@ class Forwarder {
   void RunOneHere(Job& job);
   static void ReturnUnconfirmedRead(Job& job);
   void Repeat(Job& job);
-  // These three return false if the job now has an outcome.
+  // These four return false if the job now has an outcome.
+  bool AwaitsOwnWrites(Job& job);
   bool OutlastsStop(Job& job);
   bool AfterLoss(Job& job, Tries& tries);
   bool AfterReturn(Job& job, Tries& tries);

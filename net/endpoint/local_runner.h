@@ -45,6 +45,8 @@ class LocalRunner final : private ReplySink {
   bool RunApart(const RawCommand& command, Session& session, std::string* reply);
   // Returns false if synchronous replication has not confirmed what they replied. Parks.
   bool AwaitCommit();
+  // If the client's replies confirm writes, waits for the AOF and the commit, and sends them. Returns false if the client has left. Parks.
+  bool ConfirmWrites() { return !session_->wrote || sink_->Drain(); }
   // Returns null if no command was returned. Parks.
   std::unique_ptr<Returned> TakeReturned();
 

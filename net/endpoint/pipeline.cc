@@ -7,6 +7,7 @@
 #include "engine/exec/admit/gates.h"
 #include "engine/exec/group/transaction.h"
 #include "engine/exec/run/billing.h"
+#include "engine/families/reach.h"
 #include "net/endpoint/read_position.h"
 
 namespace norn::net::endpoint {
@@ -19,6 +20,12 @@ bool TellsOfOutage(std::string_view reply) {
 }
 
 }  // namespace
+
+bool ChangesCluster(const CommandSpec& spec) {
+  if (spec.Has(kReadonly)) return false;
+  return spec.Has(kWrite) || spec.Has(kMayReplicate) || spec.placement == Placement::kScript ||
+         ReachOf(spec) == Reach::kSpread;
+}
 
 Pipeline::Pipeline(Hub& hub)
     : hub_(hub),
@@ -83,7 +90,7 @@ bool Pipeline::TakeNextAlike() {
 // The dispatcher would log what it refuses to a user, and that command comes to it again.
 bool Pipeline::BeginsWithOwnKey() {
   if (!session_->unrestricted || client_->reads_at_replicas()) return false;
-  if (state_.routes.self == cluster::kNoRoute) return false;
+  if (state_.routes.self == cluster::kNoRoute || !client_->halt().empty()) return false;
   const RawCommand& command = commands_[at_];
   const CommandSpec* const spec = names_.Find(command.words[0]);
   if (spec == nullptr || !spec->simple_keys || spec->first_key <= 0) return false;
@@ -152,6 +159,7 @@ void Pipeline::RefuseRest(std::string_view error) {
     spec_ = Resolve(args());
     in_transaction |= spec_ != nullptr && spec_->Has(kOpensMulti);
     runner_.Refuse(spec_, error, own_reply_);
+    if (spec_ != nullptr && ChangesCluster(*spec_)) client_->Halt(kAfterUnservedWrite);
   }
   reply_mode_ = session.reply_mode == ReplyMode::kOff ? ReplyMode::kOff : ReplyMode::kOn;
   EmitOwnReply();
@@ -286,19 +294,28 @@ void Pipeline::Emit(std::string_view bytes) {
 // An answer with such a code is a script's own, unless it has the text of an owner whose commit has failed.
 void Pipeline::EmitReplyOf(const Job& job) {
   const std::string_view reply = job.exchange.reply;
-  if (state_.single_server &&
-      (job.outcome == Call::Outcome::kAnswered ? reply == kUncommitted : TellsOfOutage(reply))) {
-    session_->close_after_reply = true;
-    return;
+  if (job.outcome == Call::Outcome::kAnswered ? reply == kUncommitted : TellsOfOutage(reply)) {
+    if (state_.single_server) {
+      session_->close_after_reply = true;
+      return;
+    }
+    if (!job.repeatable) HaltAfter(reply);
   }
   Emit(reply);
+}
+
+// With cluster-require-full-coverage no, the other shards serve while one is down.
+void Pipeline::HaltAfter(std::string_view reply) {
+  if (reply.starts_with("-UNCOMMITTED")) return client_->Halt(kAfterUnknownWrite);
+  if (state_.options().cluster_require_full_coverage) client_->Halt(kAfterUnservedWrite);
 }
 
 // An operator's command keeps its error, which names the node or the change that has failed.
 void Pipeline::EmitOwnReply() {
   if (own_bytes_.empty()) return;
-  if (state_.single_server && TellsOfOutage(own_bytes_.view()) &&
-      (spec_ == nullptr || !spec_->Has(kAdmin))) {
+  const bool is_outage = TellsOfOutage(own_bytes_.view());
+  if (is_outage && spec_ != nullptr && ChangesCluster(*spec_)) HaltAfter(own_bytes_.view());
+  if (state_.single_server && is_outage && (spec_ == nullptr || !spec_->Has(kAdmin))) {
     session_->close_after_reply = true;
   } else {
     Emit(own_bytes_.view());

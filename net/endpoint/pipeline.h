@@ -20,6 +20,9 @@
 
 namespace norn::net::endpoint {
 
+// Tells whether the command may write, publish, or make a shared change. EXEC does not count, since its commands do.
+bool ChangesCluster(const CommandSpec& spec);
+
 class Pipeline final : public Request {
  public:
   explicit Pipeline(Hub& hub);
@@ -69,6 +72,11 @@ class Pipeline final : public Request {
   // ---- on this node; the Run calls park ----
   // Tells whether the current command is a plain one on a key that this node serves.
   bool BeginsWithOwnKey();
+  // With endpoint-strict-order, tells whether writes have run here that no later write may overtake at another node: their replies still
+  // wait for the AOF or a commit.
+  bool HasUnconfirmedWrites() const {
+    return session_->wrote && state_.options().endpoint_strict_order;
+  }
   // Runs such commands as the normal port does, and advances past them.
   void RunOwnKeys();
   // RunHere within a wave: no reply leaves meanwhile (E1 of wave_runner.h).
@@ -109,6 +117,8 @@ class Pipeline final : public Request {
   void BillCommand();
 
  private:
+  // Halts the pipeline if this reply of a write tells of an outage.
+  void HaltAfter(std::string_view reply);
   // Returns the args with `$` and `+` replaced (read_position.h); none if there are no such, nullopt if a lookup has failed. Parks.
   std::optional<std::vector<std::string>> ArgsForRepeat(const Target& to);
 

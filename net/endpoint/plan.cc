@@ -38,6 +38,10 @@ Plan MakePlan(Pipeline& pipeline) {
   Plan plan;
   plan.spec = spec;
   if (spec == nullptr || !pipeline.PassesOwnGates(*spec, pipeline.command())) return plan;
+  if (!pipeline.client().halt().empty() && ChangesCluster(*spec)) {
+    plan.way = Way::kHalted;
+    return plan;
+  }
   KeySlots slots;
   slots.Add(*spec, pipeline.args(), pipeline.state().slot_rules);
   plan.slot = slots.first;
@@ -60,7 +64,7 @@ Plan MakePlan(Pipeline& pipeline) {
 }
 
 std::optional<std::string_view> NewScript(Pipeline& pipeline, const Plan& plan) {
-  if (plan.way == Way::kRefused) return std::nullopt;
+  if (plan.way == Way::kRefused || plan.way == Way::kHalted) return std::nullopt;
   const CommandSpec& spec = *plan.spec;
   const bool loads = plan.way == Way::kQueue && spec.full_name == "script|load";
   const bool evaluates =

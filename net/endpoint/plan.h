@@ -23,6 +23,7 @@ enum class Way : uint8_t {
   kHook,
   kBlock,
   kCrossSlot,
+  kHalted,  // a write behind one that has failed (Client::Halt)
   kQueue,
   kWatch,
   kExec,

@@ -122,16 +122,17 @@ bool WaveRunner::KeepJobs(size_t jobs, bool only_reads) {
   const std::span<Job> all = forwarder_.jobs();
   const bool follows = all.size() > jobs;
   const bool strict = pipeline_.state().options().endpoint_strict_order;
+  for (Job& job : all.last(jobs)) job.ordered |= strict;
   WaveFacts with = wave_;
   with.only_reads &= only_reads;
   with.ordered |= all.back().ordered;
   for (const Job& job : all.last(jobs)) with.one_node = with.one_node && job.node == all[0].node;
-  // Shard messages have an order only within a slot, so a run of them may go to several nodes.
-  const bool only_messages =
-      pipeline_.spec().Has(kPubSub) && std::ranges::all_of(items_, [&](const Item& other) {
-        return other.spec == &pipeline_.spec();
-      });
-  const bool needs_one_node = strict || (with.ordered && !with.only_reads && !only_messages);
+  // Without strict order, a run of shard messages may go to several nodes.
+  const bool only_messages = !strict && pipeline_.spec().Has(kPubSub) &&
+                             std::ranges::all_of(items_, [&](const Item& other) {
+                               return other.spec == &pipeline_.spec();
+                             });
+  const bool needs_one_node = with.ordered && !with.only_reads && !only_messages;
   const bool waits_for_publish =
       !channels_.empty() && (strict || (all.back().ordered && !only_reads));  // E3
   // A replica could show a write to a read that came before it.
@@ -232,6 +233,8 @@ void WaveRunner::AnswerWave() {
     const Item& item = items_[i];
     pipeline_.set_spec(item.spec);
     item.state.ApplyTo(session);
+    const std::string_view halt = pipeline_.client().halt();
+    if (!halt.empty()) forwarder_.RefuseWrites(jobs);  // E4
     switch (item.kind) {
       case Item::Kind::kBySlot:
         if (jobs[0].place == Job::Place::kHere) RunJobsHere(std::span(items_).subspan(i), jobs);
@@ -247,6 +250,11 @@ void WaveRunner::AnswerWave() {
         AnswerTransaction(item, jobs[0]);
         break;
       case Item::Kind::kPublish:
+        if (!halt.empty()) {
+          pipeline_.Refuse(halt);
+          pipeline_.EmitOwnReply();
+          break;
+        }
         if (!std::exchange(wave_.counted_receivers, true))
           item.hook->CountReceivers(session, channels_);
         [[fallthrough]];

@@ -5,10 +5,12 @@
 // second one writes the replies, and runs what belongs to this node.
 //
 //   E1  No reply leaves while one of the same wave is still held. So no invalidation overtakes the reply that it is about.
-//   E2  A transaction or a command without keys takes effect after all commands before it, and before all after it. So its wave goes to
-//       one node, whose stream keeps the order, unless the whole wave only reads.
-//   E3  PUBLISH runs here when its reply is due. So, against E2, reads and plain writes that follow it may run first. Nothing else
-//       follows it in its wave.
+//   E2  A command takes effect after all commands before it, and before all after it. So its wave goes to one node, whose stream keeps
+//       the order, unless the whole wave only reads. Without endpoint-strict-order, that holds only for transactions and for commands
+//       without keys.
+//   E3  PUBLISH runs here when its reply is due, so no job follows it in its wave. Without endpoint-strict-order, reads and plain writes
+//       do, and may run first.
+//   E4  After a write that has failed in an outage, no later write runs that was not sent with it (Client::Halt).
 //
 // Belongs to one executor, and serves one client at a time.
 

@@ -91,7 +91,7 @@ class Ledger:
     def add_ballast(self, size: int) -> None:
         value_bytes, keys_at_once = 8000, 50
         for _ in range(size // (value_bytes * keys_at_once)):
-            keys = [f"ballast:{len(self._ballast) + number}" for number in range(keys_at_once)]
+            keys = [f"ballast:{{{len(self._ballast)}}}{number}" for number in range(keys_at_once)]
             self._bulk.insist("MSET", *(word for key in keys for word in (key, _value(key, value_bytes))))
             self._ballast += keys
             with self._lock:

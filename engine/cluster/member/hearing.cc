@@ -75,7 +75,8 @@ void Hearing::OnLight(Link& link, const BusBody& body, Instant now) {
     return OnSignOfLife(link, *peer, *sign, now);
   handshakes_.OnShortWord(link.node);
   context_.detector->OnData(*peer->facts, now);
-  if (const auto* publish = std::get_if<norn::cluster::Publish>(&body)) return Deliver(*publish);
+  if (const auto* publish = std::get_if<norn::cluster::Publish>(&body))
+    return Deliver(*publish, *peer->node);
   if (norn == nullptr) return;
   const auto* beat = news ? std::get_if<LightBeat>(&*news) : nullptr;
   const NodeId from =
@@ -139,7 +140,7 @@ void Hearing::OnMemberMessage(const Arrival& arrival, const BusBody& body) {
   if (const auto* fail = std::get_if<Fail>(&body)) {
     reactions_.Apply(context_.detector->OnFail(from, fail->failed, now), now);
   } else if (const auto* publish = std::get_if<norn::cluster::Publish>(&body)) {
-    Deliver(*publish);
+    Deliver(*publish, *arrival.sender);
   } else if (std::holds_alternative<VoteRequest>(body)) {
     const bool force = (arrival.header.message_flags & message_flag::kForceVote) != 0;
     reactions_.Apply(context_.election->OnMessage(
@@ -172,9 +173,11 @@ void Hearing::OnMemberMessage(const Arrival& arrival, const BusBody& body) {
   }
 }
 
-void Hearing::Deliver(const norn::cluster::Publish& publish) {
-  context_.Do(member_action::Deliver{
-      .sharded = publish.sharded, .channel = publish.channel, .message = publish.message});
+void Hearing::Deliver(const norn::cluster::Publish& publish, const ClusterNode& sender) {
+  context_.Do(member_action::Deliver{.sharded = publish.sharded,
+                                     .sender_level = sender.told.norn_level,
+                                     .channel = publish.channel,
+                                     .message = publish.message});
 }
 
 // Election messages speak for their sender only.

@@ -42,7 +42,7 @@ class Hearing {
   // A server before 7.0: it drops beats with extensions, and the link that carries a message with a short header.
   bool TakenAsOldServer(LinkId link, const BusMessage& message, Instant now);
   void OnMemberMessage(const Arrival& arrival, const BusBody& body);
-  void Deliver(const norn::cluster::Publish& publish);
+  void Deliver(const norn::cluster::Publish& publish, const ClusterNode& sender);
   void OnNorn(LinkId link, const NodeId& from, const NornBody& body, Instant now);
   void OnLight(Link& link, const BusBody& body, Instant now);
   void OnSignOfLife(const Link& link, Peer& peer, const SignOfLife& sign, Instant now);

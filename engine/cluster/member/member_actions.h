@@ -63,6 +63,7 @@ struct DropAllKeys {};
 // For the local subscribers.
 struct Deliver {
   bool sharded = false;
+  uint16_t sender_level = 0;  // NodeDescription::norn_level
   std::string channel;
   std::string message;
 };

@@ -482,7 +482,7 @@ TEST_F(Redirect, ReplicaKnowsTheOpenSlotsOfItsPrimary) {
 }
 
 TEST_F(Redirect, ShardChannelsAreServedWhereTheirSlotIs) {
-  PubSub pubsub(env_.executor(), state_.key_map);
+  PubSub pubsub(env_.executor(), env_.clock(), state_.key_map);
   node_.pubsub_value = &pubsub;
   EXPECT_EQ(Run("SPUBLISH {m}c x"), ":0");
   EXPECT_EQ(Run("SPUBLISH {o}c x"), kMovedO);

@@ -68,6 +68,8 @@ void RelayInvalidation(CommandContext& c, ClientId id) {
 
 }  // namespace
 
+// Replies the microseconds since this node's last message or notification, or null if there was none. So an endpoint can tell whether
+// its wants came too late. 0.7.0 replies OK.
 void PubSubWant(CommandContext& c) {
   if (!ComesFromNode(c)) return;
   constexpr size_t kArgsOfWant = 3;
@@ -88,7 +90,8 @@ void PubSubWant(CommandContext& c) {
       listened ? keyspace.tracking().RemoveListener() : keyspace.tracking().AddListener();
     });
   }
-  c.reply.Ok();
+  const std::optional<Duration> quiet = feeds.SinceLastMessage();
+  quiet ? c.reply.Integer(quiet->micros()) : c.reply.Null();
 }
 
 void PubSubPatterns(CommandContext& c) {

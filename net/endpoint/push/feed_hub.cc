@@ -6,6 +6,7 @@
 #include <string>
 #include <utility>
 
+#include "engine/base/number.h"
 #include "engine/base/status.h"
 #include "engine/config/node_timeout.h"
 #include "engine/fiber/spawn.h"
@@ -33,6 +34,13 @@ SlotSet SlotsOfNode(const MapNode* node) {
 bool WantsPrefixes(const Wants::Counts& wants) {
   const auto first = wants.lower_bound({WantKind::kPrefix, ""});
   return first != wants.end() && first->first.kind == WantKind::kPrefix;
+}
+
+// Invalidations have their own rules (H1 to H3), so their channel does not count.
+bool HearsOtherNodes(const Session& session) {
+  if (!IsEndpointClient(session) || session.subscriptions == nullptr) return false;
+  const Subscriptions& subscriptions = *session.subscriptions;
+  return subscriptions.total() > subscriptions.channels.count("__redis__:invalidate");
 }
 
 }  // namespace
@@ -68,6 +76,26 @@ void FeedHub::Settle(const Among& among) {
   OnExecutor(executor, 0, [] {});
 }
 
+void FeedHub::SettleSubscriber(ClientId client) {
+  env::Executor& executor = hub_.node().env().executor();
+  OnExecutor(executor, 0, [] {});
+  OnFiberAtZero(executor, [&] {
+    for (auto& [id, peer] : peers_) {
+      const MapNode& node = *map_->Find(id);
+      if (peer.link != nullptr || node.health != cluster::Health::kUp || node.norn_level == 0)
+        continue;
+      peer.is_awaited = true;
+      StartLink(node, peer);
+    }
+    const std::vector<Answer> answers = AskHere(kFeedPing, {});
+    for (const auto& [id, peer] : peers_) {
+      if (peer.link == nullptr || std::ranges::count(answers, id, &Answer::node) > 0) continue;
+      CloseIfPublished(id, *peer.link, Now(), client);
+    }
+  });
+  OnExecutor(executor, 0, [] {});
+}
+
 std::vector<FeedHub::Answer> FeedHub::AskHere(std::span<const std::string_view> args,
                                               const Among& among) {
   env::Executor& executor = hub_.node().env().executor();
@@ -84,7 +112,7 @@ std::vector<FeedHub::Answer> FeedHub::AskHere(std::span<const std::string_view> 
   const Instant now = Now();
   for (const auto& [id, peer] : peers_) {
     if (peer.link == nullptr || peer.link->Lag(now) >= kFeedAnswerMax) continue;
-    if (!peer.link->ready() && peer.backoff != Duration()) continue;
+    if (!peer.link->ready() && peer.backoff != Duration() && !peer.is_awaited) continue;
     if (among && !among(id)) continue;
     ++round->awaited;
     peer.link->Send(args, [round, node = id](Reply* reply) {
@@ -123,6 +151,42 @@ void FeedHub::Relay(const Invalidations::Relayed& relayed) {
   });
 }
 
+// ---- subscribers ----
+
+void FeedHub::CloseIfPublished(const NodeId& node, FeedLink& link, Instant since,
+                               std::optional<ClientId> client) {
+  constexpr std::array<std::string_view, 1> kNoWants = {"PUBSUB._WANT"};
+  link.Send(kNoWants, [this, node, since, client](Reply* reply) {
+    if (reply == nullptr || reply->IsNull()) return;
+    // The reply's time on the way makes the last message seem later, never earlier.
+    const Duration quiet = Duration::Micros(ParseInt64(reply->text).value_or(0));
+    if (Now() - quiet >= since) CloseSubscribers(node, client);
+  });
+}
+
+void FeedHub::CloseSubscribers(const NodeId& node, std::optional<ClientId> client) {
+  if (!HasSubscribers()) return;
+  SpawnFiber(hub_.node().env().executor(), [this, node, client] {
+    NodeClients& clients = hub_.node().clients();
+    const size_t closed = clients.Kill(
+        [&](const ClientInfo& info) {
+          const ClientId id = info.session.id;  // the copy has no subscriptions
+          return client.value_or(id) == id &&
+                 HearsOtherNodes(clients.registry(info.session.executor).Find(id)->session());
+        },
+        /*self=*/{});
+    if (closed == 0) return;
+    hub_.state().log.Notice(
+        "Closed {} subscribers of the endpoint: they may have missed messages of node {}", closed,
+        node.view());
+  });
+}
+
+bool FeedHub::HasSubscribers() const {
+  const Wants::Counts& wants = hub_.node().pubsub().wants().counts();
+  return !wants.empty() && wants.begin()->first.kind <= WantKind::kShardChannel;
+}
+
 // ---- upkeep ----
 
 void FeedHub::Run() {
@@ -142,11 +206,17 @@ void FeedHub::LookSoon() {
 }
 
 void FeedHub::Look() {
+  // A node that appears later may have published before this one knew it.
+  const Instant gap_since = map_ == nullptr ? Instant::Never() : Instant::Past();
   Doubt doubt = AdoptMap();
   for (const MapNode& node : map_->nodes()) {
     if (node.id == map_->self()) continue;
-    Peer& peer =
-        peers_.try_emplace(node.id, Peer{.link = nullptr, .doubted_at = Now()}).first->second;
+    Peer& peer = peers_
+                     .try_emplace(node.id, Peer{.link = nullptr,
+                                                .doubted_at = Now(),
+                                                .gap_since = gap_since,
+                                                .tolerated_since = Now()})
+                     .first->second;
     Tend(node, peer);
     doubt = std::max(doubt, Judge(node, peer));
   }
@@ -181,8 +251,10 @@ FeedHub::Doubt FeedHub::AdoptMap() {
       continue;
     }
     const MapNode& gone = *before->Find(peer->first);
-    if (peer->second.link != nullptr)
-      peer->second.link->Close(absl::UnavailableError("it has left"));
+    const std::shared_ptr<FeedLink>& link = peer->second.link;
+    if (link != nullptr && (link->broke() || (link->ready() && !peer->second.sure)))
+      CloseSubscribers(gone.id);  // H4
+    if (link != nullptr) link->Close(absl::UnavailableError("it has left"));
     doubt = std::max(doubt, Judge(gone, peer->second));
     peer = peers_.erase(peer);
   }
@@ -222,16 +294,22 @@ void FeedHub::OnRelease(bool confirmed) {
 
 void FeedHub::Tend(const MapNode& node, Peer& peer) {
   const Instant now = Now();
+  const int64_t timeout_ms = config::LongNodeTimeout(hub_.state().options()).millis();
+  const bool is_ready = peer.link != nullptr && peer.link->ready();
+  if (is_ready || node.norn_level == 0 || node.health == cluster::Health::kFailed) {
+    peer.tolerated_since = now;
+  } else if ((now - peer.tolerated_since - kFeedSureLagMax).millis() > timeout_ms) {
+    peer.tolerated_since = now;
+    CloseSubscribers(node.id);  // H6
+  }
   if (peer.link == nullptr) {
-    if (now < peer.retry_at || node.norn_level == 0) return;
-    peer.link = std::make_shared<FeedLink>(hub_.around(), node.id);
-    peer.pinged_at = now;
-    return peer.link->Start([this] { LookSoon(); });
+    if (node.norn_level == 0) peer.gap_since = std::min(peer.gap_since, now);  // it may be upgraded
+    if (now >= peer.retry_at && node.norn_level != 0) StartLink(node, peer);
+    return;
   }
   FeedLink& link = *peer.link;
   // A node that only stalls loses no messages, so its link is kept as long as the cluster would wait for it.
   const Duration silence = std::min(link.Lag(now), now - link.heard_at());
-  const int64_t timeout_ms = config::LongNodeTimeout(hub_.state().options()).millis();
   if ((silence - kFeedSureLagMax).millis() > timeout_ms) {
     link.Close(absl::DeadlineExceededError("it does not answer"));
   }
@@ -240,16 +318,30 @@ void FeedHub::Tend(const MapNode& node, Peer& peer) {
     link.Close(absl::UnavailableError("TLS was switched"));
   }
   if (link.closed()) return EndLink(node, peer);
-  if (link.ready()) peer.backoff = Duration();
+  if (link.ready()) {
+    peer.backoff = Duration();
+    peer.gap_since = Instant::Never();
+  }
   if (link.idle() && now - peer.pinged_at >= kFeedPingEvery) {
     peer.pinged_at = now;
     link.Ping();
   }
 }
 
+void FeedHub::StartLink(const MapNode& node, Peer& peer) {
+  peer.link = std::make_shared<FeedLink>(hub_.around(), node.id);
+  peer.pinged_at = Now();
+  peer.link->Start([this] { LookSoon(); });
+  if (peer.gap_since == Instant::Never() || !HasSubscribers()) return;
+  CloseIfPublished(node.id, *peer.link, peer.gap_since, /*client=*/std::nullopt);
+}
+
 void FeedHub::EndLink(const MapNode& node, Peer& peer) {
-  const absl::Status why = std::exchange(peer.link, nullptr)->why_closed();
-  peer.is_new = false;
+  const std::shared_ptr<FeedLink> link = std::exchange(peer.link, nullptr);
+  const absl::Status& why = link->why_closed();
+  if (link->broke()) CloseSubscribers(node.id);  // H4
+  peer.gap_since = link->broke() ? Now() : std::min(peer.gap_since, link->heard_at());
+  peer.is_new = peer.is_awaited = false;
   if (peer.backoff == Duration()) {
     ++hub_.state().stats.endpoint.lost_feeds;
     hub_.state().log.Verbose("The feed from node {} has ended: {}", node.id.view(), MessageOf(why));
@@ -260,7 +352,10 @@ void FeedHub::EndLink(const MapNode& node, Peer& peer) {
         "cannot cache its keys: {}",
         node.id.view(), MessageOf(why)));
   }
-  peer.backoff = std::clamp(peer.backoff * 2, kFeedBackoffMin, kFeedBackoffMax);
+  // A node that returns should have its feed before it publishes.
+  const bool hurries = HasSubscribers() && absl::IsUnavailable(why);
+  peer.backoff =
+      std::clamp(peer.backoff * 2, kFeedBackoffMin, hurries ? kFeedTick / 2 : kFeedBackoffMax);
   peer.retry_at = Now() + peer.backoff;
 }
 

@@ -13,11 +13,19 @@
 // The feed of a replica concerns only the clients that read from replicas. That of a primary without slots concerns only those that
 // were redirected to it, or track prefixes: it may be importing a slot.
 //
+// A subscriber that may have missed a message is disconnected, as one server would do. Any node may run PUBLISH, so every feed counts:
+//
+//   H4  All subscribers, when a ready feed ends without the node's goodbye.
+//   H5  All subscribers, when a feed begins and its node has published since the previous feed ended. Likewise one client, when a node
+//       learns of its subscription late, and has published since the subscription was confirmed.
+//   H6  All subscribers, each time that a node has had no feed for the node timeout, unless the cluster has declared it failed.
+//
 // Its state belongs to executor 0.
 
 #include <functional>
 #include <map>
 #include <memory>
+#include <optional>
 #include <span>
 #include <string_view>
 #include <vector>
@@ -41,12 +49,14 @@ class FeedHub {
   // `hub` is executor 0's, and outlives it.
   explicit FeedHub(Hub& hub);
 
-  // ---- a fiber of any executor that holds no token; both park ----
+  // ---- a fiber of any executor that holds no token; all park ----
   // Sends a command to the other nodes, and returns the replies that are no errors. Waits one second at most, and not for a node that is
   // down or already late.
   std::vector<Answer> Ask(std::span<const std::string_view> args, const Among& among = {});
   // Returns once those nodes know this node's wants, and what they had to push is with the clients' executors.
   void Settle(const Among& among = {});
+  // Settle for a client that has subscribed, and H5 for the nodes that have not answered.
+  void SettleSubscriber(ClientId client);
 
   // A client that caches was redirected to a node without slots. Any executor; never parks.
   void NoteReadsAt(const NodeId& node);
@@ -62,6 +72,10 @@ class FeedHub {
     Instant retry_at = Instant::Past();
     Instant pinged_at = Instant::Past();
     Instant doubted_at = Instant::Past();  // when its clients last dropped their caches
+    // Since when subscribers may have missed its messages without notice; Never: they have not.
+    Instant gap_since = Instant::Never();
+    Instant tolerated_since = Instant::Past();  // H6
+    bool is_awaited = false;  // questions wait for this attempt, although earlier ones have failed
   };
   // Who is to drop their caches.
   enum class Doubt : uint8_t { kNone, kReadersOfReplicas, kAll };
@@ -73,6 +87,7 @@ class FeedHub {
   void Look();
   void LookSoon();
   void Tend(const MapNode& node, Peer& peer);
+  void StartLink(const MapNode& node, Peer& peer);
   void EndLink(const MapNode& node, Peer& peer);
   // Whether a client tracks prefixes, and could miss writes to a slot that the node imports.
   bool MayImport(const Peer& peer) const;
@@ -82,6 +97,11 @@ class FeedHub {
   bool ConfirmRelease(const NodeId& owner, const SlotSet& slots);
   void OnRelease(bool confirmed);
   void DropCaches(Doubt doubt);
+  // H5. Closes `client`, or all subscribers if it is nullopt.
+  void CloseIfPublished(const NodeId& node, FeedLink& link, Instant since,
+                        std::optional<ClientId> client);
+  void CloseSubscribers(const NodeId& node, std::optional<ClientId> client = std::nullopt);
+  bool HasSubscribers() const;
   void Relay(const Invalidations::Relayed& relayed);
 
   Hub& hub_;

@@ -174,6 +174,9 @@ absl::Status FeedLink::Take(std::string_view bytes) {
     around_.node.pubsub().DeliverFromFeed(message->kind, message->channel, message->text);
   } else if (auto* changes = std::get_if<KeyChanges>(&*push)) {
     around_.node.invalidations().Hear(std::move(*changes));
+  } else if (std::holds_alternative<FeedGoodbye>(*push)) {
+    got_goodbye_ = true;
+    return absl::UnavailableError("it stops");
   }
   return absl::OkStatus();
 }

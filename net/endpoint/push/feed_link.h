@@ -48,6 +48,8 @@ class FeedLink : public std::enable_shared_from_this<FeedLink> {
   // The node has confirmed the wants that there were at the start.
   bool ready() const { return ready_ && !closed(); }
   bool closed() const { return !why_closed_.ok(); }
+  // Pushes may have been lost with it: it was ready, and the node has not said goodbye.
+  bool broke() const { return ready_ && closed() && !got_goodbye_; }
   const absl::Status& why_closed() const { return why_closed_; }
   // Returns how long the oldest command has waited for its reply; zero if none does.
   Duration Lag(Instant now) const {
@@ -85,6 +87,7 @@ class FeedLink : public std::enable_shared_from_this<FeedLink> {
   WaitQueue has_work_;  // for Write
   Instant heard_at_;
   bool ready_ = false;
+  bool got_goodbye_ = false;
   absl::Status why_closed_;
 };
 

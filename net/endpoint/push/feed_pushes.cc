@@ -43,9 +43,11 @@ std::optional<FeedPush> DecodeFeedPush(Reply push) {
   if (push.type != ReplyType::kPush || parts.empty()) return std::nullopt;
   const std::string_view word = parts[0].text;
   if (word == feed_word::kChanged) return DecodeKeyChanges(parts);
-  if (word != feed_word::kShardMessage && word != feed_word::kEvent) return UnknownPush{};
+  if (word == feed_word::kGoodbye) return FeedGoodbye{};
+  const bool is_sharded = word == feed_word::kShardMessage;
+  if (!is_sharded && word != feed_word::kMessage && word != feed_word::kEvent) return UnknownPush{};
   if (parts.size() < 3) return std::nullopt;
-  return FeedMessage{word == feed_word::kEvent ? ChannelKind::kChannel : ChannelKind::kShardChannel,
+  return FeedMessage{is_sharded ? ChannelKind::kShardChannel : ChannelKind::kChannel,
                      std::move(parts[1].text), std::move(parts[2].text)};
 }
 

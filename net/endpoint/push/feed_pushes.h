@@ -18,10 +18,11 @@ struct FeedMessage {
   std::string channel;
   std::string text;
 };
+struct FeedGoodbye {};
 // Of a later release.
 struct UnknownPush {};
 
-using FeedPush = std::variant<FeedMessage, KeyChanges, UnknownPush>;
+using FeedPush = std::variant<FeedMessage, KeyChanges, FeedGoodbye, UnknownPush>;
 
 // Returns nullopt if it is malformed.
 std::optional<FeedPush> DecodeFeedPush(Reply push);

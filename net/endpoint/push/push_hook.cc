@@ -132,10 +132,16 @@ void PushHook::CountReceivers(Session& session, std::span<const std::string_view
 
 // Consecutive commands share the wait for the other nodes.
 void PushHook::Listen(Request& request) {
+  Session& session = request.session();
+  const auto subscriptions = [&] {
+    return session.subscriptions == nullptr ? 0 : session.subscriptions->total();
+  };
+  const size_t before = subscriptions();
   do {
     request.RunHere();
   } while (request.TakeNextAlike());
-  if (std::exchange(request.session().endpoint.wants_changed, false)) feeds_.Settle();
+  if (!std::exchange(session.endpoint.wants_changed, false)) return;
+  subscriptions() > before ? feeds_.SettleSubscriber(session.id) : feeds_.Settle();
 }
 
 void PushHook::Track(Request& request) {

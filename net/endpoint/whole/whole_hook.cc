@@ -46,6 +46,21 @@ void AnswerFromSlots(Request& request) {
   AnswerFlush(request);
 }
 
+constexpr std::string_view kMsetAcrossSlots =
+    "CROSSSLOT Keys in request don't hash to the same slot, so MSET would not be atomic: give them "
+    "one hash tag, or set endpoint-split-commands yes";
+
+// Returns why a command of Reach::kSplit is not split; empty if it is. Only MSET promises all or nothing: the others reply for each key.
+std::string RefusalOfSplit(Request& request) {
+  const CommandSpec& spec = request.spec();
+  if (!HasWholeItems(spec, request.args())) {
+    return "ERR wrong number of arguments for '" + Lower(spec.name) + "' command";
+  }
+  const config::SplitCommands splits = request.hub().state().options().endpoint_split_commands;
+  return std::string(spec.name == "mset" && splits != config::SplitCommands::kYes ? kMsetAcrossSlots
+                                                                                  : "");
+}
+
 bool IsScriptExists(const CommandSpec& spec) { return spec.full_name == "script|exists"; }
 
 // EVALSHA may run at any primary, so a script exists if all have it. One that does not answer is left out.
@@ -82,7 +97,7 @@ Claim WholeHook::Claims(Request& request) {
     case Reach::kSplit:
       if (options.endpoint_split_commands == config::SplitCommands::kNo) return Claim::kNone;
       if (!config::HasSlotRules(options)) return Claim::kNone;
-      return HasWholeItems(request.spec(), request.args()) ? Claim::kSplit : Claim::kAlone;
+      return RefusalOfSplit(request).empty() ? Claim::kSplit : Claim::kAlone;
     case Reach::kPrimary:
       return Claim::kAtPrimary;
     case Reach::kSlots:
@@ -114,8 +129,7 @@ void WholeHook::Run(Request& request) {
   if (IsScriptExists(request.spec())) return AnswerScriptExists(request);
   switch (ReachOf(request.spec())) {
     case Reach::kSplit:
-      return request.Refuse("ERR wrong number of arguments for '" + Lower(request.spec().name) +
-                            "' command");
+      return request.Refuse(RefusalOfSplit(request));
     case Reach::kSlots:
       return AnswerFromSlots(request);
     case Reach::kNodes:

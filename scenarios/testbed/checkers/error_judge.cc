@@ -11,9 +11,9 @@ std::string_view ErrorCode(std::string_view error) {
 }
 
 bool IsRefusalCode(std::string_view code) {
-  constexpr std::string_view kCodes[] = {"OOM",     "MISCONF",    "NOREPLICAS", "CLUSTERDOWN",
-                                         "NOPERM",  "NOAUTH",     "WRONGPASS",  "READONLY",
-                                         "LOADING", "MASTERDOWN", "BUSY",       "TRYAGAIN"};
+  constexpr std::string_view kCodes[] = {
+      "OOM",      "MISCONF", "NOREPLICAS", "CLUSTERDOWN", "NOPERM",   "NOAUTH", "WRONGPASS",
+      "READONLY", "LOADING", "MASTERDOWN", "BUSY",        "TRYAGAIN", "NOTRUN"};
   return std::ranges::find(kCodes, code) != std::end(kCodes);
 }
 

@@ -436,7 +436,8 @@ class ScenarioDrawer {
     if (proxies == 0 || prng_.OneIn(2))
       SetOption("endpoint-port", std::string(workloads::kProxyPort));
     if (prng_.OneIn(3)) SetOption("endpoint-read-port", "6381");
-    if (prng_.OneIn(4)) SetOption("endpoint-strict-order", "yes");
+    if (prng_.OneIn(4)) SetOption("endpoint-strict-order", "no");
+    if (prng_.OneIn(2)) SetOption("endpoint-split-commands", "yes");
     if (tls_) SetOption("endpoint-tls", "yes");
   }
 

@@ -49,8 +49,8 @@ class DeadLinksDrill {
   // ---- the cases ----
 
   void CutNetwork() {
-    Wire listener = EndpointWire(endpoint_);
-    Call(listener, {"SSUBSCRIBE", "news"}, kSettlesWithin);
+    Wire before = EndpointWire(endpoint_);
+    Call(before, {"SSUBSCRIBE", "news"}, kSettlesWithin);
     CutAll(true);
     Caller(site_, kAttemptTimeout).Ask(primary_, "INCR during");
     site_.Sleep(kLongCut);
@@ -59,6 +59,12 @@ class DeadLinksDrill {
       if (part == 0) return AwaitEndpoint("after a cut of the network");
       if (part == 1) return AwaitAcks("after a cut of the network");
       site_.Sleep(kLinksWorkWithin);
+      site_.Judge(CheckId::kOptionsHold,
+                  Call(before, {"PING"}, kAttemptTimeout)
+                      ? "after a cut of the network, a subscriber is still connected"
+                      : "");
+      Wire listener = EndpointWire(endpoint_);
+      Call(listener, {"SSUBSCRIBE", "news"}, kAttemptTimeout);
       Caller(site_, kAttemptTimeout).Ask(primary_, "SPUBLISH news late");
       const std::optional<Reply> first = Call(listener, {"PING"}, kAttemptTimeout);
       const std::optional<Reply> second = Call(listener, {"PING"}, kAttemptTimeout);

@@ -12,7 +12,7 @@ namespace {
 // Errors that say that the command did not run.
 constexpr auto kNotRun = std::to_array<std::string_view>(
     {"MOVED", "ASK", "TRYAGAIN", "CLUSTERDOWN", "OOM", "READONLY", "LOADING", "NOREPLICAS",
-     "MASTERDOWN", "EXECABORT", "MISCONF", "BUSY", "REDIRECT"});
+     "MASTERDOWN", "EXECABORT", "MISCONF", "BUSY", "REDIRECT", "NOTRUN"});
 
 }  // namespace
 

@@ -34,7 +34,7 @@ constexpr auto kMeteredForms = std::to_array<MeteredForm>({
     {"SET #a 1", 1},
     {"GET #a;GET %a;INCR #n", 3},
     {"MGET #a %a #b %b", 1},
-    {"MSET #b 1 %b 2", 1},
+    {"DEL #b %b", 1},
     {"MULTI;INCR #n;GET #a;EXEC", 2},
     {"EVAL redis.call('INCR',KEYS[1])~return~redis.call('GET',KEYS[1]) 1 #n", 1},
     {"DBSIZE", 1},

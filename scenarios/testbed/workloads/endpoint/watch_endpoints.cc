@@ -10,6 +10,7 @@
 #include "scenarios/testbed/workloads/concurrent/list_writes.h"
 #include "scenarios/testbed/workloads/concurrent/watchers.h"
 #include "scenarios/testbed/workloads/endpoint/invalid_requests.h"
+#include "scenarios/testbed/workloads/endpoint/pipeline_order.h"
 #include "scenarios/testbed/workloads/endpoint/port_client.h"
 
 namespace norn::scenarios::workloads {
@@ -213,11 +214,14 @@ void WatchEndpoints(Stage& stage) {
 void WatchPipelines(Stage& stage) {
   const Door door = EndpointDoor(stage.site);
   if (door.nodes.empty()) return;
-  PortClient client(stage.site, door, kPatientTimeout);
-  for (; !stage.calm; GuestThinks(stage.site)) {
-    SendPipeline(stage, client);
-    if (stage.site.prng().OneIn(30)) client.Close();
-  }
+  stage.site.Together(2, [&](size_t part) {
+    if (part == 1) return KeepCheckingOrderAcrossSlots(stage, door);
+    PortClient client(stage.site, door, kPatientTimeout);
+    for (; !stage.calm; GuestThinks(stage.site)) {
+      SendPipeline(stage, client);
+      if (stage.site.prng().OneIn(30)) client.Close();
+    }
+  });
 }
 
 }  // namespace norn::scenarios::workloads

@@ -317,12 +317,17 @@ class ReplyGeneration {
     const uint64_t deaths = Deaths();
     DrawnRequest write{{{"MSET"}}};
     Words& words = write.commands[0];
+    Commands sets;
     for (size_t tag = 0; tag < kScriptTags; ++tag) {
       if (tag > 0 && site_.prng().OneIn(3)) continue;
-      words.insert(words.end(), {drawer_.Key(tag), std::to_string(site_.Now().ns)});
+      sets.push_back({"SET", drawer_.Key(tag), std::to_string(site_.Now().ns)});
+      words.insert(words.end(), sets.back().begin() + 1, sets.back().end());
     }
-    const Answer written = Ask(write.commands);
-    if (written.answered()) Compare(write, written.replies);
+    const Commands& writes = drawer_.may_mset_across_slots() ? write.commands : sets;
+    const Answer written = Ask(writes);
+    for (size_t i = 0; written.answered() && i < writes.size(); ++i) {
+      Compare({{writes[i]}}, std::span(written.replies).subspan(i, 1));
+    }
     const auto replicas = static_cast<int64_t>(site_.settings().layout.replicas);
     const int timeout_ms = site_.Pick({1, 20});
     const Words wait = Args("WAIT {} {}", site_.prng().Between(0, 2), timeout_ms);

@@ -106,8 +106,10 @@ DrawnRequest RequestDrawer::Transaction(size_t tag) {
 
 Words RequestDrawer::Split() {
   Words command = DrawForm("MGET|MGET|MSET|MSET|MSET|DEL|UNLINK|EXISTS|TOUCH", prng_, 1);
+  const bool has_one_slot = command[0] == "MSET" && !may_mset_across_slots();
+  const size_t first_tag = prng_.Below(kScriptTags);
   for (int64_t keys = prng_.Between(2, 6); keys > 0; --keys) {
-    command.push_back(Key(prng_.Below(kScriptTags)));
+    command.push_back(Key(has_one_slot ? first_tag : prng_.Below(kScriptTags)));
     if (command[0] == "MSET") command.push_back(std::to_string(prng_.Below(1000)));
   }
   return command;

@@ -29,6 +29,10 @@ class RequestDrawer {
   std::string StringKeyPrefix(size_t tag) const { return KeyPrefix(tag) + "k"; }
   // Matches all of its keys, and no others.
   std::string pattern() const { return "*" + infix_ + "*"; }
+  bool may_mset_across_slots() const {
+    return stage_.site.is_single_shard() ||
+           stage_.site.Option("endpoint-split-commands", "") == "yes";
+  }
 
  private:
   DrawnRequest OfOneSlot(size_t tag);

@@ -4,8 +4,9 @@
 // The concurrent form, which scenario files call `channels`:
 // A client of an endpoint subscribes to a channel, a pattern, a shard channel of each tag, and keyspace notifications.
 //
-// Under planned steps each message comes once and in its turn. During a fault a message may be lost, but none comes twice and none that
-// was refused. After all has healed, the same subscription gets a message from every shard and endpoint again, and is counted once.
+// Under planned steps each message comes once and in its turn. During a fault none comes twice and none that was refused, and an
+// acknowledged one comes, or the subscriber is disconnected. After all has healed, a subscription gets a message from every shard and
+// endpoint again, and is counted once.
 
 #include <fmt/format.h>
 #include <algorithm>
@@ -19,6 +20,7 @@
 #include "scenarios/testbed/run/site.h"
 #include "scenarios/testbed/workloads/concurrent/list_writes.h"
 #include "scenarios/testbed/workloads/concurrent/watchers.h"
+#include "scenarios/testbed/workloads/endpoint/expiry_events.h"
 #include "scenarios/testbed/workloads/endpoint/port_client.h"
 #include "scenarios/testbed/workloads/models/copies.h"
 
@@ -29,11 +31,11 @@ namespace {
 class MessageStream {
  public:
   void Expect(const std::string& text) {
-    Allow(text);
+    states_[text] = State::kSent;
     due_.push_back(text);
   }
-  // The message may also be lost, or come out of turn.
-  void Allow(const std::string& text) { states_[text] = State::kSent; }
+  // The expected message need not come, or may come out of turn.
+  void Excuse(const std::string& text) { std::erase(due_, text); }
   void Refuse(const std::string& text) { states_[text] = State::kRefused; }
   // The expected messages that have not come yet.
   const std::deque<std::string>& due() const { return due_; }
@@ -195,6 +197,13 @@ constexpr Duration kMessageWithin = Duration::Seconds(2);
 constexpr Duration kSubscriberPingPause = Duration::Millis(500);
 constexpr std::string_view kKeyspacePrefix = "__keyspace@0__:";
 
+bool NotifiesThroughout(const Site& site) {
+  return site.Option("notify-keyspace-events", "") == "KEA" &&
+         std::ranges::none_of(site.scenario().drill.steps, [](const auto& line) {
+           return line.find("notify-keyspace-events") != std::string::npos;
+         });
+}
+
 class SubscriptionChecker {
  public:
   SubscriptionChecker(Stage& stage, const Door& door)
@@ -202,10 +211,7 @@ class SubscriptionChecker {
         site_(stage.site),
         door_(door),
         subscriber_(site_, door.With({{"HELLO", "3"}}), kPatientTimeout) {
-    const bool notifies = site_.Option("notify-keyspace-events", "") == "KEA" &&
-                          std::ranges::none_of(site_.scenario().drill.steps, [](const auto& line) {
-                            return line.find("notify-keyspace-events") != std::string::npos;
-                          });
+    const bool notifies = NotifiesThroughout(site_);
     topics_ = {{Kind::kChannel, 0}, {Kind::kPattern, 0}};
     for (size_t tag = 0; tag < kScriptTags; ++tag) {
       topics_.push_back({Kind::kShardChannel, tag});
@@ -226,6 +232,7 @@ class SubscriptionChecker {
     for (const size_t node : door_.nodes) {
       if (site_.is_present(node)) AwaitMessagesFrom(node);
     }
+    if (!site_.scenario().HasReleases()) AwaitMessagesOrClose();
   }
 
  private:
@@ -274,8 +281,9 @@ class SubscriptionChecker {
     return true;
   }
 
-  // net/peer/secret.md: a change of the secret closes the bus links, on which the messages of PUBLISH travel.
+  // A change of the secret closes the bus links, on which 0.7.0 sends and receives the messages of PUBLISH.
   bool MayMeetClosedLink(const Topic& topic) {
+    if (!site_.scenario().HasReleases()) return false;
     const bool has_secret = !site_.Option("cluster-secret", "").empty() && stage_.fleet == nullptr;
     if (has_secret && stage_.secret.empty()) rekeyed_at_ = site_.Now();
     const bool on_bus = topic.kind == Kind::kChannel || topic.kind == Kind::kPattern;
@@ -288,7 +296,8 @@ class SubscriptionChecker {
     messages_.push_back({index, site_.Now()});
     Topic& topic = topics_[index];
     const std::string text = std::to_string(number);
-    MayMeetClosedLink(topic) ? topic.stream.Allow(text) : topic.stream.Expect(text);
+    topic.stream.Expect(text);
+    if (MayMeetClosedLink(topic)) topic.stream.Excuse(text);
     // A notification has no text of its own, so the key carries the number.
     const Commands commands =
         topic.kind == Kind::kNotification
@@ -299,6 +308,7 @@ class SubscriptionChecker {
     JudgeUndisturbed(stage_, commands, answer);
     answer.replies.resize(std::min<size_t>(answer.replies.size(), 1));
     if (FateOf(answer) == ListRecorder::Fate::kRefused) topic.stream.Refuse(text);
+    if (FateOf(answer) != ListRecorder::Fate::kAcknowledged) topic.stream.Excuse(text);
     if (stage_.steps_begun == 0 && answer.text() != "1") {
       CheckIfPlanned(fmt::format("messages: node{} replies {} to {}", answer.node, answer.text(),
                                  Shown(commands[0])));
@@ -373,6 +383,18 @@ class SubscriptionChecker {
     });
   }
 
+  void AwaitMessagesOrClose() {
+    site_.Await(CheckId::kRepliesTrue, kMessageWithin, [&]() -> std::string {
+      Receive();
+      for (const Topic& topic : topics_) {
+        if (topic.stream.due().empty() || !subscriber_.connected()) continue;
+        return fmt::format("messages: {} is lost on {}, and its subscriber is still connected",
+                           topic.stream.due().front(), NameOf(topic));
+      }
+      return "";
+    });
+  }
+
   std::string WhatIsMiscounted(PortClient& client) {
     const std::string channel = NameOf(topics_[0]);
     const std::string shard_channel = NameOf(topics_[2]);
@@ -405,7 +427,12 @@ void Subscribers(Site& site) {
 
 void WatchChannels(Stage& stage) {
   const Door door = EndpointDoor(stage.site);
-  if (!door.nodes.empty()) SubscriptionChecker(stage, door).Run();
+  if (door.nodes.empty()) return;
+  Site& site = stage.site;
+  site.Together(2, [&](size_t part) {
+    if (part == 0) return SubscriptionChecker(stage, door).Run();
+    if (NotifiesThroughout(site) && !site.scenario().HasReleases()) CheckExpiryEvents(stage, door);
+  });
 }
 
 }  // namespace norn::scenarios::workloads
