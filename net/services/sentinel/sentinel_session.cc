@@ -185,6 +185,7 @@ bool SentinelSession::LogIn(std::string_view user, std::string_view password, Re
     return false;
   }
   authenticated_ = true;
+  has_sentinel_password_ = user == acl::kDefaultUser && !host_.Password().empty();
   user_ = user;
   password_ = user == acl::kDefaultUser ? password : "";
   return true;
@@ -199,8 +200,13 @@ ClientInfo SentinelSession::Describe() const {
   return info;
 }
 
+bool SentinelSession::IsDataPassword(std::string_view password) {
+  const acl::UserRef user = acl::Find(host_.Users(), acl::kDefaultUser);
+  return user != nullptr && !user->needs_no_password() && user->Accepts(password);
+}
+
 void SentinelSession::Auth(Args args, ReplyWriter& reply) {
-  if (args.size() == 2 && host_.Password().empty()) {
+  if (args.size() == 2 && host_.Password().empty() && !IsDataPassword(args[1])) {
     // Clients match this text, and go on.
     return reply.Error(
         "ERR AUTH <password> called without any password configured for the default user. Are you "
@@ -373,15 +379,19 @@ void SentinelSession::Sentinel(Args args, ReplyWriter& reply) {
 bool SentinelSession::MayRun(std::string_view full_name, Args args, ReplyWriter& reply,
                              bool needs_data_login) {
   const bool is_default = user_ == acl::kDefaultUser;
-  if (is_default && !needs_data_login) return true;
-  if (needs_data_login && host_.MayLackUsers()) {
+  if (has_sentinel_password_ && !needs_data_login) return true;
+  if ((is_default || needs_data_login) && host_.MayLackUsers()) {
     reply.Error(kLacksUsers);
     return false;
   }
   const acl::UserRef user = acl::Find(host_.Users(), user_);
-  if (user != nullptr && (!is_default || user->Accepts(password_)) &&
-      CheckAccess(*user, {*FindByFullName(full_name), args}).allowed()) {
-    return true;
+  const bool is_logged_in = user != nullptr && (!is_default || user->Accepts(password_));
+  if (is_logged_in && CheckAccess(*user, {*FindByFullName(full_name), args}).allowed()) return true;
+  if (!is_logged_in && !needs_data_login) {
+    reply.Error(
+        "NOAUTH This command needs a login. Send AUTH with sentinel-password or, if that is not "
+        "set, with the login of the data port.");
+    return false;
   }
   reply.Error(
       fmt::format("NOPERM User {} has no permissions to run the '{}' command", user_, full_name));

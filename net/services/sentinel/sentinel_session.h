@@ -1,6 +1,7 @@
 #pragma once
 // One client of `sentinel-port`: its login, its subscriptions, and the replies to its commands, in the shapes of Valkey's Sentinel.
 // It shares no command or channel with the data port. Its default user has a password of its own; the others are those of the data port.
+// Without that password, queries and subscriptions need no login, and administration needs that of the data port.
 
 #include "engine/acl/users.h"
 #include "engine/base/byte_buffer.h"
@@ -97,9 +98,10 @@ class SentinelSession {
 
   // Both write a reply only on an error, and then return false.
   bool LogIn(std::string_view user, std::string_view password, ReplyWriter& reply);
+  bool IsDataPassword(std::string_view password);
   bool SetName(std::string_view name, ReplyWriter& reply);
-  // Tells whether the user could run that command on the data port, and replies the error if not. The default user may run all,
-  // unless the command `needs_data_login`.
+  // Tells whether the user could run that command on the data port, and replies the error if not. A client that has given
+  // sentinel-password may run all, unless the command `needs_data_login`.
   bool MayRun(std::string_view full_name, Args args, ReplyWriter& reply,
               bool needs_data_login = false);
   void Failover(Args args, const SentinelView& view, ReplyWriter& reply);
@@ -109,6 +111,7 @@ class SentinelSession {
   const SentinelAudience audience_;
   Session client_;  // its id, name, protocol and the settings of CLIENT
   bool authenticated_;
+  bool has_sentinel_password_ = false;  // it has logged in with that
   bool ended_ = false;
   std::string user_{acl::kDefaultUser};
   std::string password_;  // with which the default user has logged in

@@ -103,9 +103,25 @@ TEST_F(SentinelCommands, ShowUsersOnlyWithThePasswordOfTheData) {
   users_["default"] =
       std::make_shared<const acl::User>(acl::OpenDefaultUser({AclCatalog()}, "data"));
   EXPECT_THAT(Say("ACL LIST"), StartsWith("-NOPERM"));
-  EXPECT_THAT(Say("CLIENT PAUSE 1000"), StartsWith("-NOPERM"));
+  EXPECT_THAT(Say("CLIENT PAUSE 1000"), StartsWith("-NOAUTH"));
   EXPECT_EQ(Say("AUTH default data"), "+OK\r\n");
   EXPECT_EQ(Say("ACL LIST"), "+acl|list\r\n");
+}
+
+TEST_F(SentinelCommands, ChangeNothingWithoutTheLoginOfTheData) {
+  users_["default"] =
+      std::make_shared<const acl::User>(acl::OpenDefaultUser({AclCatalog()}, "data"));
+  EXPECT_THAT(Say("AUTH wrong"), StartsWith("-ERR AUTH <password> called without"));
+  EXPECT_EQ(Say("AUTH default wrong"), "+OK\r\n");
+  password_ = "set since the client came";
+  for (const char* line : {"SENTINEL FAILOVER jobs", "CLIENT LIST", "CLIENT KILL ID 1"}) {
+    EXPECT_THAT(Say(line), StartsWith("-NOAUTH"));
+  }
+  password_.clear();
+  EXPECT_THAT(Say("SENTINEL GET-MASTER-ADDR-BY-NAME jobs"), HasSubstr("10.0.0.1"));
+  EXPECT_EQ(Say("AUTH data"), "+OK\r\n");
+  EXPECT_EQ(Say("SENTINEL FAILOVER jobs"), "+OK\r\n");
+  EXPECT_EQ(failovers_, 1);
 }
 
 TEST_F(SentinelCommands, NameNoPrimaryWithoutAMajority) {

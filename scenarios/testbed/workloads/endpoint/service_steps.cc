@@ -63,7 +63,7 @@ bool ChangeSecret(Stage& stage, size_t first, Duration pause) {
 
 bool SwitchBySentinel(Stage& stage, size_t node) {
   Site& site = stage.site;
-  const Door door = SentinelDoor(site);
+  const Door door = SentinelDoor(site).With(NormalDoor(site).greeting);
   if (door.nodes.empty()) return stage.Idle("there is no sentinel-port");
   Disruption& disruption = stage.Begin(node, cost::kHandOver);
   const Answer answer = PortClient(site, door.At(node), kOrderTimeout)
