@@ -33,7 +33,9 @@ absl::StatusOr<ServerLink> ServerLink::Open(env::Env& env, const Dialer& dialer,
   if (!stream.ok()) return stream.status();
   ServerLink link(env, dialer, std::move(address), *std::move(stream));
   link.until_ = until;
-  link.LogIn();
+  link.defers_login_ = !dialer.named_addresses.empty() &&
+                       std::ranges::count(dialer.named_addresses, link.address()) == 0;
+  if (!link.defers_login_) link.LogIn();
   const Reply pong = link.Ask({"PING"});
   if (!link.status().ok()) {
     return absl::UnavailableError(
@@ -71,6 +73,18 @@ Reply ServerLink::Ask(const Command& command) {
 }
 
 std::vector<Reply> ServerLink::AskAll(const std::vector<Command>& commands) {
+  std::vector<Reply> replies = Exchange(commands);
+  const auto wants_login = [](const Reply& reply) {
+    return reply.IsError() &&
+           (reply.text.starts_with("NOAUTH") || reply.text.starts_with("NOPERM"));
+  };
+  if (!defers_login_ || std::ranges::none_of(replies, wants_login)) return replies;
+  defers_login_ = false;
+  LogIn();
+  return Exchange(commands);
+}
+
+std::vector<Reply> ServerLink::Exchange(const std::vector<Command>& commands) {
   ByteBuffer bytes;
   for (const Command& command : commands) AppendCommand(&bytes, command);
   const auto deadline = [this] {

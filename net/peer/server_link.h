@@ -24,6 +24,9 @@ struct Dialer {
       connect;
   // Tried in this order, until one may run `rights_probe`. Servers may want different ones, or none.
   std::vector<Credentials> credentials;
+  // The addresses that the operator has named. Any other server gets a login only when it refuses a command without one: a node that
+  // a cluster lists may have joined without knowing a password. Empty: every server gets the login at once.
+  std::vector<std::string> named_addresses = {};
   // By rename-command: the new names by the old ones in lower case. Ask uses one where a server does not know the old one.
   std::map<std::string, std::string> renames = {};
   std::vector<std::string_view> rights_probe = {"INFO", "server"};
@@ -45,7 +48,7 @@ class ServerLink {
 
   // Without a reply, returns an error reply and sets status().
   Reply Ask(const Command& command);
-  // As one pipeline.
+  // As one pipeline. It runs twice if the server turns out to want a login, so it must change nothing.
   std::vector<Reply> AskAll(const std::vector<Command>& commands);
 
  private:
@@ -54,11 +57,13 @@ class ServerLink {
       : env_(&env), dialer_(&dialer), address_(std::move(address)), client_(std::move(stream)) {}
 
   void LogIn();
+  std::vector<Reply> Exchange(const std::vector<Command>& commands);
 
   env::Env* env_;
   const Dialer* dialer_;
   std::string address_;
   std::string user_ = "default";
+  bool defers_login_ = false;
   RespClient client_;
   Instant until_ = Instant::Never();
   absl::Status status_;

@@ -161,6 +161,7 @@ net::Dialer ToolDialer::ForLinks(const ServerUrl& server) {
     return Connect(address, deadline);
   };
   dialer.credentials = Logins(server);
+  for (const ServerUrl& named : login_.servers) dialer.named_addresses.push_back(named.address);
   for (const config::Directive& rename : config_.renames) {
     if (!rename.words[2].empty()) dialer.renames[Lower(rename.words[1])] = rename.words[2];
   }

@@ -27,6 +27,12 @@ absl::Status NotUnderstood(std::string_view address) {
   return absl::InvalidArgumentError(fmt::format("{}: its reply is not understood", address));
 }
 
+bool AnswersWithoutLogin(RespClient& link, Instant deadline) {
+  const std::optional<Reply> pong =
+      AskPeer(link, std::array<std::string_view, 1>{"PING"}, deadline);
+  return pong && !pong->IsError();
+}
+
 }  // namespace
 
 absl::Status ErrorOfReply(std::string_view address, std::string_view error) {
@@ -56,6 +62,13 @@ absl::Status Primaries::Dial(const std::string& address, RespClient& link) {
             stream.status().message()};
   }
   link = RespClient(*std::move(stream));
+  // A node that lacks its cluster's password may have joined without knowing it.
+  if (!access_.credentials.password.empty() && address != access_.address &&
+      AnswersWithoutLogin(link, Deadline())) {
+    auto named = access_.connect(access_.address, Deadline());
+    RespClient named_link = named.ok() ? RespClient(*std::move(named)) : RespClient();
+    if (!AnswersWithoutLogin(named_link, Deadline())) return absl::OkStatus();
+  }
   const absl::Status status = LogIn(
       {.credentials = access_.credentials},
       [&](std::span<const std::string_view> args) { return AskPeer(link, args, Deadline()); });
