@@ -85,7 +85,8 @@ constexpr std::string_view kProtectedMode =
     "configuration file, and setting the protected mode option to 'no', and then restarting the "
     "server. 3) If you started the server manually just for testing, restart it with the "
     "'--protected-mode no' option. 4) Set up an authentication password for the default user. "
-    "NOTE: "
+    "In a container, that is '--requirepass PASSWORD', or the variable NORN_REQUIREPASS; "
+    "NORN_PROTECTED_MODE=no admits every client without one. NOTE: "
     "You only need to do one of the above things in order for the server to start accepting "
     "connections from the outside.";
 
