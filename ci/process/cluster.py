@@ -62,6 +62,19 @@ def cluster_info(server):
     return dict(line.split(":", 1) for line in lines if ":" in line)
 
 
+def unlock(server, *credentials):
+    """From now on, every connection to the server logs in."""
+    plain = server.wire
+
+    def wire(deadline_s=20):
+        opened = plain(deadline_s)
+        reply = opened.run("AUTH", *credentials)
+        if isinstance(reply, ErrorReply):
+            raise reply
+        return opened
+    server.wire = wire
+
+
 class ClusterCase(FolderCase):
     def setUp(self):
         super().setUp()

@@ -257,7 +257,7 @@ class NodesCatchUp(SharedCase):
             self.assert_ok(self.connect(server), "AUTH", "for-all")
 
     def test_a_stranger_on_an_open_bus_gives_no_users(self):
-        home = self.member({"requirepass": "at-home", "primaryauth": "at-home"})
+        home = self.member({"requirepass": "at-home", "primaryauth": "at-home", "cluster-secret-required": "no"})
         stranger = self.member()
         self.assert_ok(self.connect(stranger), "ACL", "SETUSER", "intruder", "on", "nopass", "+@all")
         with home.wire() as wire:

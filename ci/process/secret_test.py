@@ -57,7 +57,7 @@ class Secret(ClusterCase):
     def test_the_same_steps_without_a_file_cost_no_write(self):
         steps = [("cluster-secret-required", "no", "cluster-secret", SECRET), ("cluster-secret-required", "yes"),
                  ("cluster-secret", SECRET + "-2", "cluster-secret-previous", SECRET), ("cluster-secret-previous", ""),
-                 ("cluster-secret-required", "no"), ("cluster-secret", "")]
+                 ("cluster-secret-required", "no"), ("cluster-secret", ""), ("cluster-secret-required", "yes")]
         self.check_steps(steps, lambda server, options: server.ask("CONFIG", "SET", *options))
 
     def check_steps(self, steps, run):
@@ -74,7 +74,7 @@ class Secret(ClusterCase):
             wait_for(lambda: all(s.info("cluster").get("cluster_links_to_renew", "0") == "0" for s in servers) and linked(servers), step)
             states.append(servers[0].info("cluster").get("cluster_secret"))
         writer.stop()
-        self.assertEqual(states, ["optional", "required", "required", "required", "optional", None])
+        self.assertEqual(states, ["optional", "required", "required", "required", "optional", None, None])
         self.assertEqual(writer.refusals, [])
 
     def test_nodes_need_no_user_and_strangers_stay_out(self):

@@ -9,7 +9,7 @@ import threading
 import time
 import unittest
 
-from cluster import Client, ClusterCase, Writer, me, slot_of
+from cluster import Client, ClusterCase, Writer, me, slot_of, unlock
 from harness import wait_for
 from wire import ErrorReply, encode
 
@@ -343,19 +343,6 @@ class HiddenKeys(ClusterCase):
         wait_for(lambda: shown(self.replica)["dbsize"] == 5000, "the replica shows them")
         self.assertEqual(shown(self.replica)["info"].split(",")[1], "expires=5000")
         wait_for(lambda: shown(self.source)["dbsize"] == 0, "the source has none")
-
-
-def unlock(server, *credentials):
-    """From now on whoever asks the server logs in."""
-    plain = server.wire
-
-    def wire(deadline_s=20):
-        opened = plain(deadline_s)
-        reply = opened.run("AUTH", *credentials)
-        if isinstance(reply, ErrorReply):
-            raise reply
-        return opened
-    server.wire = wire
 
 
 class Passwords(ClusterCase):

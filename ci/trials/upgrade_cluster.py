@@ -7,10 +7,13 @@ the longest time that a key could not be written (at most 0.5 s), and errors tha
 
 A cluster of norn has default settings. It must turn durable by itself, goes back by the changelog's step, and after each way keeps all
 writes when all of its processes are killed.
+
+Each cluster is tried without and with a password. With one, the bus must require it after the upgrade, until the step for going back.
 """
 
 import argparse
 import functools
+import itertools
 import json
 import os
 import shutil
@@ -20,12 +23,13 @@ import subprocess
 import sys
 import threading
 from typing import Any
+from unittest import mock
 
 ROOT = os.path.dirname(os.path.dirname(os.path.dirname(os.path.abspath(__file__))))
 sys.path[:0] = [os.path.join(ROOT, "ci", "stages"), os.path.join(ROOT, "ci", "process")]
 
 import release_engines  # noqa: E402
-from cluster import REDIS, Client  # noqa: E402
+from cluster import REDIS, Client, unlock  # noqa: E402
 from harness import HOST, NORN, Server, is_norn, wait_for  # noqa: E402
 from node_client_test import NODE, install_client  # noqa: E402
 from peer import PeerCase  # noqa: E402
@@ -36,6 +40,7 @@ TITLE = "## Upgrade without downtime"
 LONGEST_MS = 500
 DEFAULT_SAVE = {"save": "3600 1 300 100 60 10000"}  # the fixture sets `save ""`, which makes a cache
 DURABLE = {"appendonly": "yes", "target-sync-replicas": "1"}
+PASSWORD = "sesame"
 SETS = ("b", "c", "a")  # one in each third of the slots
 
 
@@ -142,9 +147,19 @@ class Upgrade(PeerCase):
         self.run_lines(servers, program, "for port in $replicas $primaries; do start_node $port; done")
         self.await_durable(servers)
 
-    def measure(self, name: str, old: str) -> bool:
+    def admit_old_servers(self, servers: list[Server]) -> None:
+        wait_for(lambda: all(server.info("cluster")["cluster_password"] == "required" for server in servers), "the bus requires the password")
+        for server in servers:
+            self.assertEqual(server.ask("CONFIG", "SET", "cluster-secret-required", "no"), "OK")
+
+    def measure(self, name: str, old: str, has_password: bool) -> bool:
         """From the old program to today's norn and back. Prints a line for each way; whether all was well."""
-        servers = [self.node(path=old, flags=DEFAULT_SAVE if is_norn(old) else None) for _ in range(6)]
+        login = {"requirepass": PASSWORD, "masterauth": PASSWORD} if has_password else {}
+        servers = [self.node(path=old, flags={**login, **(DEFAULT_SAVE if is_norn(old) else {})}) for _ in range(6)]
+        if has_password:
+            self.enterContext(mock.patch.dict(os.environ, REDISCLI_AUTH=PASSWORD))
+            for server in servers:
+                unlock(server, PASSWORD)
         self.addCleanup(self.end_all, servers)
         self.create(servers, 1)
         self.learn(servers[0])
@@ -154,6 +169,9 @@ class Upgrade(PeerCase):
         self.addCleanup(adder.halt.set)
         passed = True
         for way, program in ((f"{name} to today's norn", today), (f"today's norn to {name}", back)):
+            if has_password and program == back:
+                self.admit_old_servers(servers)
+            program = command(program, login)
             saw = self.write_during(sorted(servers, key=lambda server: server.info("replication")["role"]), program)
             if is_norn(old):
                 self.await_durable(servers)
@@ -161,7 +179,7 @@ class Upgrade(PeerCase):
             lost = adder.count_lost()
             good = saw["lost"] == lost == 0 and not saw["errors"] and saw["longest_ms"] <= LONGEST_MS and adder.is_alive()
             passed &= good
-            print(f"{way}: {saw['writes']} writes, {saw['lost']} keys lost one; {lost} of {sum(map(len, adder.acknowledged.values()))} "
+            print(f"{way}{', with a password' if has_password else ''}: {saw['writes']} writes, {saw['lost']} keys lost one; {lost} of {sum(map(len, adder.acknowledged.values()))} "
                   f"members of sets are lost; a key waited {saw['longest_ms']} ms at most; "
                   f"{len(saw['errors'])} errors {' '.join(saw['errors'][:1])}{'' if good else '  <- missed'}", flush=True)
         return passed
@@ -190,11 +208,11 @@ def main() -> int:
         paths = [os.path.abspath(shutil.which(path) or path) for path in arguments.server]
         olds.update({version(path): path for path in paths})
     passed = True
-    for name, old in olds.items():
+    for (name, old), has_password in itertools.product(olds.items(), (False, True)):
         case = Upgrade()
         case.setUp()
         try:
-            passed &= case.measure(name, old)
+            passed &= case.measure(name, old, has_password)
         finally:
             case.doCleanups()
     return 0 if passed else 1

@@ -195,6 +195,8 @@ inline constexpr auto kPlants = std::to_array<PlantRow>({
     {"load-as-default", "a log is replayed with the rights of the default user"},
     {"bus-takes-strangers",
      "the bus takes messages from a link that has not proven cluster-secret"},
+    {"bus-ignores-password", "without cluster-secret, the bus admits nodes that lack the password"},
+    {"file-change-ignored", "a shared password wins over a later change of the nodes' files"},
     {"founds-alone", "the first seed founds a cluster without asking the other founders"},
     {"migration-user", "a slot migration logs in with primaryauth and without primaryuser"},
     {"channel-user",

@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "engine/base/status.h"
+#include "net/wire/address_text.h"
 
 namespace norn::net {
 namespace {
@@ -12,6 +13,21 @@ constexpr Duration kBusLoginMax = Duration::Seconds(5);      // D1
 constexpr size_t kStrangersWaitingMax = 128;                 // D2
 constexpr Duration kBusRefusalPause = Duration::Seconds(1);  // D3
 constexpr size_t kEndedLoginsMax = 4096;
+// A node may connect before its answer to a MEET, or the gossip about it, has made it a member here.
+constexpr Duration kMembershipWait = Duration::Millis(500);
+constexpr Duration kMembershipPoll = Duration::Millis(20);
+
+constexpr char kPeerLacksPassword[] =
+    "it does not log in with a password. If it is norn, give it this node's requirepass or "
+    "primaryauth. If it is Valkey or norn 0.7.0, send CLUSTER MEET to this node instead, or set "
+    "cluster-secret-required no";
+constexpr char kRefusedByProtectedMode[] =
+    "protected mode refuses other machines on the bus. Give all nodes a cluster-secret, a "
+    "requirepass (with only ACL users: primaryauth), or protected-mode no";
+
+bool HasLogin(const BusSettings& settings, bool with_retired) {
+  return !settings.KeysForLogin(with_retired).secrets.empty();
+}
 
 }  // namespace
 
@@ -39,27 +55,60 @@ std::optional<BusStream> BusDoor::Accept(std::unique_ptr<env::Stream> stream) {
     stream = tls_.Accept(std::move(stream), tls::Stream::PeerCheck::kRequired);
     if (stream == nullptr) return std::nullopt;
   }
-  if (!settings_.has_secret()) return BusStream{std::move(stream)};
-  const Waiting waiting(*this, *stream);
   const std::string address = stream->PeerAddress();
-  absl::StatusOr<BusPeer> peer =
-      AcceptBusLogin({*stream, env_.entropy(), settings_.keys, env_.clock().Now() + kBusLoginMax},
-                     settings_.standing);
+  const std::string host = HostOfAddress(address);
+  if (!HasLogin(settings_, /*with_retired=*/true) && settings_.AdmitsHost(host))
+    return BusStream{std::move(stream)};
+  const Waiting waiting(*this, *stream);
+  const Instant began = env_.clock().Now();
+  absl::StatusOr<BusPeer> peer = Admit(*stream, host);
   if (peer.ok()) return BusStream{std::move(stream), *std::move(peer)};
-  if (absl::IsUnauthenticated(peer.status())) Refuse(*stream, address, MessageOf(peer.status()));
+  if (absl::IsUnauthenticated(peer.status()) || absl::IsPermissionDenied(peer.status())) {
+    // After both pauses, the peer might have given up its handshake before it learns why.
+    const bool has_waited = env_.clock().Now() - began >= kMembershipWait;
+    Refuse(*stream, address, peer.status(), has_waited ? Duration() : kBusRefusalPause);
+  }
   return std::nullopt;
 }
 
-void BusDoor::Refuse(env::Stream& stream, const std::string& address, std::string_view why) {
+absl::StatusOr<BusPeer> BusDoor::Admit(env::Stream& stream, const std::string& host) {
+  const BusLogin login{stream, env_.entropy(), settings_, env_.clock().Now() + kBusLoginMax};
+  absl::StatusOr<BusPeer> peer = BusPeer{};
+  if (HasLogin(settings_, /*with_retired=*/true)) peer = AcceptBusLogin(login);
+  if (!peer.ok() || !peer->secret.empty()) return peer;
+  if (settings_.keys.required) {
+    return absl::UnauthenticatedError("it does not log in: it has no cluster-secret, or is Valkey");
+  }
+  if (!AwaitAdmission([&] { return settings_.AdmitsHost(host); }))
+    return absl::PermissionDeniedError(kRefusedByProtectedMode);
+  if (!settings_.passwords.is_required) return peer;
+  const absl::StatusOr<ClaimedSender> sender = ReadClaimedSender(login, peer->unread);
+  if (!sender.ok()) return sender.status();
+  if (AwaitAdmission([&] { return settings_.AcceptsWithoutLogin(*sender); })) return peer;
+  return absl::UnauthenticatedError(kPeerLacksPassword);
+}
+
+bool BusDoor::AwaitAdmission(absl::FunctionRef<bool()> admits) {
+  const Instant until = env_.clock().Now() + kMembershipWait;
+  while (!admits()) {
+    if (env_.clock().Now() >= until) return false;
+    env_.executor().Park(env_.clock().Now() + kMembershipPoll);
+  }
+  return true;
+}
+
+void BusDoor::Refuse(env::Stream& stream, const std::string& address, const absl::Status& why,
+                     Duration pause) {
+  using Step = cluster::LoginFrame::Step;
   constexpr int kReadsMax = 64;
-  on_refused_(address, why);
+  on_refused_(address, MessageOf(why));
   // Unread bytes would turn the close into a reset, and the peer would lose the frame.
   std::array<char, 1024> dropped;
-  const Instant until = env_.clock().Now() + kBusRefusalPause;
+  const Instant until = env_.clock().Now() + pause;
   env::IoResult read;
   for (int i = 0; i < kReadsMax && read.ok(); ++i) read = stream.Read(dropped, until);
-  const std::string frame =
-      cluster::EncodeLoginFrame({.step = cluster::LoginFrame::Step::kRequired});
+  const std::string frame = cluster::EncodeLoginFrame(
+      {.step = absl::IsPermissionDenied(why) ? Step::kProtected : Step::kRequired});
   stream.Write(frame, Instant::Past());
 }
 
@@ -74,22 +123,33 @@ absl::StatusOr<BusStream> BusDoor::Connect(const std::string& address, cluster::
                                            Instant deadline) {
   absl::StatusOr<BusStream> made = ConnectWithoutLogin(address, deadline);
   const bool ended_before = ended_login_.erase(address) > 0;
-  if (!made.ok() || !settings_.has_secret()) return made;
-  const BusLogin login{*made->stream, env_.entropy(), settings_.keys, deadline};
-  absl::StatusOr<BusPeer> peer = LogInOnBus(login, expected);
-  if (peer.ok()) {
+  const bool is_member = !expected.empty();
+  if (!made.ok() || !HasLogin(settings_, /*with_retired=*/is_member)) return made;
+  absl::StatusOr<BusPeer> peer =
+      LogInOnBus({*made->stream, env_.entropy(), settings_, deadline}, expected);
+  const bool is_old = absl::IsAborted(peer.status());
+  const bool may_skip_login = settings_.DialsWithoutLogin(is_member, is_old);
+  if (peer.ok() && (may_skip_login || !peer->secret.empty())) {
     made->peer = *std::move(peer);
     return made;
   }
   made->stream->Close();
   absl::Status status = peer.status();
-  if (absl::IsAborted(status)) {
-    if (!login.keys.required) return ConnectWithoutLogin(address, deadline);
+  if (may_skip_login && (is_old || absl::IsUnauthenticated(status)))
+    return ConnectWithoutLogin(address, deadline);
+  if (status.ok()) {
+    status = absl::UnauthenticatedError(
+        settings_.has_secret() ? "it has no cluster-secret"
+                               : "it has no password. Give it this node's requirepass or "
+                                 "primaryauth, or set cluster-secret-required no");
+  } else if (is_old) {
     if (ended_login_.size() >= kEndedLoginsMax) ended_login_.clear();
     ended_login_.insert(address);
     // A process that dies does so once, and the refusal of the next connection must not wait.
     if (!ended_before) return status;
-    status = absl::UnauthenticatedError("it ends the link at the login, as Valkey does");
+    status = absl::UnauthenticatedError(
+        "it ends the link at the login, as Valkey does, and norn 0.7.0 without a cluster-secret. "
+        "To admit it, set cluster-secret-required no");
   }
   if (absl::IsUnauthenticated(status)) {
     on_refused_(address, MessageOf(status));

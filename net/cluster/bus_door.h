@@ -1,10 +1,10 @@
 #pragma once
-// BusDoor: turns connections into streams that may carry bus messages: TLS first, then the login (bus_login.h). Without a secret it
-// lets every connection pass at once.
+// BusDoor: turns connections into streams that may carry bus messages: TLS first, then the login (bus_login.h). The settings say which
+// connections may pass without a login.
 //
-//   D1  Before its login, a connection costs a fiber and one frame, for at most 5 s.
+//   D1  Before its login, a connection costs a fiber and one frame or header, for about 5 s at most.
 //   D2  At most 128 and one for each member wait for their login. The oldest gives way, so idle strangers keep no node out.
-//   D3  A refusal takes a second, since a node connects again as soon as its link ends.
+//   D3  A refusal takes half a second or more, since a node connects again as soon as its link ends.
 //
 // Lives on one executor. Calls park.
 
@@ -18,6 +18,7 @@
 #include <string_view>
 #include <utility>
 
+#include "absl/functional/function_ref.h"
 #include "absl/status/statusor.h"
 #include "engine/env/env.h"
 #include "net/cluster/bus_login.h"
@@ -41,7 +42,7 @@ class BusDoor {
 
   // Returns nullopt if the connection is not let in.
   std::optional<BusStream> Accept(std::unique_ptr<env::Stream> stream);
-  // Connects to the node `expected`, or to any node if that is empty. Errors are those of TlsEndpoint::Connect and LogInOnBus, so
+  // Connects to the member `expected`, or to any node if that is empty. Errors are those of TlsEndpoint::Connect and LogInOnBus, so
   // only a refused connection is Unavailable.
   absl::StatusOr<BusStream> Connect(const std::string& address, cluster::NodeId expected,
                                     Instant deadline);
@@ -51,7 +52,12 @@ class BusDoor {
  private:
   class Waiting;
 
-  void Refuse(env::Stream& stream, const std::string& address, std::string_view why);
+  // Returns the peer, or an error as AcceptBusLogin does. PermissionDenied: protected mode refuses it.
+  absl::StatusOr<BusPeer> Admit(env::Stream& stream, const std::string& host);
+  // Tells whether the settings admit a peer, now or after a moment.
+  bool AwaitAdmission(absl::FunctionRef<bool()> admits);
+  void Refuse(env::Stream& stream, const std::string& address, const absl::Status& why,
+              Duration pause);
   absl::StatusOr<BusStream> ConnectWithoutLogin(const std::string& address, Instant deadline);
   void Pause();
 

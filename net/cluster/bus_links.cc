@@ -61,7 +61,7 @@ struct BusLinks::Link {
   Output output;
   const LinkFacts facts;
   const NodeId proven;  // empty, as the next: it has not logged in
-  const std::string secret;
+  std::string secret;
   std::string input;                   // that is no whole message yet
   ByteBuffer queued;                   // until Flush
   std::string dialled;                 // the address of an outgoing link
@@ -105,6 +105,10 @@ void BusLinks::DropAll() {
   for (const auto& [id, link] : links_) End(*link);
 }
 
+void BusLinks::Drop(LinkId id) {
+  if (const auto found = links_.find(id); found != links_.end()) End(*found->second);
+}
+
 void BusLinks::AcceptLoop(env::Listener& listener) {
   const auto serve = [this](std::unique_ptr<env::Stream> accepted) {
     events_.AwaitRoom();
@@ -136,7 +140,7 @@ void BusLinks::Connect(Dial dial) {
     }
     Link link(*this, NextId(), *std::move(stream));
     link.dialled = dial.address;
-    if (!settings_.IsCurrent(link.secret)) RenewInTime();
+    if (NeedsRenewal(link)) RenewInTime(/*hurries=*/false);
     Serve(link, dial.node, dial.attempt);
   });
 }
@@ -147,6 +151,9 @@ void BusLinks::Serve(Link& link, const NodeId& dialled, uint64_t attempt) {
   events_.OnOpened({link.id, link.facts, link.proven, link.secret, dialled, attempt});
   // The secrets may have changed during its login.
   if (!settings_.Admits(link.secret)) End(link);
+  NoteProvenKey(link.proven, link.secret);
+  // The door may have read a whole message.
+  if (!link.ended && !link.input.empty() && !PassMessagesOn(link)) End(link);
   while (!link.ended && ReadSome(link)) {
   }
   End(link);
@@ -228,9 +235,12 @@ bool BusLinks::TakeLoginFrame(Link& link) {
       cluster::DecodeLoginFrame(std::string_view(link.input).substr(0, cluster::kLoginFrameBytes));
   link.input.erase(0, cluster::kLoginFrameBytes);
   if (!frame) return false;
+  const std::string peer = AddressText(link.facts.peer_ip, 0);
   if (frame->step == Step::kHello || frame->step == Step::kRequired)
-    events_.OnLoginRefused(AddressText(link.facts.peer_ip, 0), std::string(kOnlyPeerHasSecret));
-  if (frame->step != Step::kHello && frame->step != Step::kOffer) return false;
+    events_.OnLoginRefused(peer, kOnlyPeerHasSecret);
+  if (frame->step == Step::kProtected) events_.OnLoginRefused(peer, kPeerIsProtected);
+  if (frame->step != Step::kHello && frame->step != Step::kOffer && frame->step != Step::kPassword)
+    return false;
   link.queued.Append(cluster::EncodeLoginFrame({.step = Step::kNoSecret}));
   Write(link);
   return true;
@@ -239,30 +249,35 @@ bool BusLinks::TakeLoginFrame(Link& link) {
 // ---- secrets ----
 
 void BusLinks::SetSettings(BusSettings settings) {
-  if (std::exchange(settings_, std::move(settings)).keys == settings_.keys) return;
+  const BusSettings before = std::exchange(settings_, std::move(settings));
+  if (before.keys == settings_.keys && before.passwords.current == settings_.passwords.current)
+    return;
   for (const auto& [id, link] : links_) {
     if (!settings_.Admits(link->secret)) End(*link);
-    if (!settings_.IsCurrent(link->secret)) RenewInTime();
+    // A password that was replaced stays valid until the trials end.
+    if (NeedsRenewal(*link)) RenewInTime(/*hurries=*/!settings_.has_secret());
   }
 }
 
-void BusLinks::RenewInTime() {
+void BusLinks::RenewInTime(bool hurries) {
   if (std::exchange(renewing_, true)) return;
-  SpawnFiber(env_.executor(), [this] {
+  SpawnFiber(env_.executor(), [this, hurries]() mutable {
     std::vector<LinkId> due;
     for (size_t own = 0;;) {
-      env_.executor().Park(env_.clock().Now() +
-                           std::max(settings_.node_timeout / 4, cluster::kConnectRetry));
+      if (!std::exchange(hurries, false)) {
+        env_.executor().Park(env_.clock().Now() +
+                             std::max(settings_.node_timeout / 4, cluster::kConnectRetry));
+      }
       if (due.empty()) {
         own = 0;
         for (const auto& [id, link] : links_) {
           own += link->dialled.empty() ? 0 : 1;
-          if (!link->dialled.empty() && !settings_.IsCurrent(link->secret)) due.push_back(id);
+          if (NeedsRenewal(*link)) due.push_back(id);
         }
         if (due.empty()) break;
       }
-      for (size_t n = std::max<size_t>(own / kRenewedShare, 1); n > 0 && !due.empty(); --n) {
-        Renew(due.back());
+      for (size_t n = std::max<size_t>(own / kRenewedShare, 1); n > 0 && !due.empty();) {
+        if (Renew(due.back()) || settings_.has_secret()) --n;
         due.pop_back();
       }
     }
@@ -270,16 +285,36 @@ void BusLinks::RenewInTime() {
   });
 }
 
-// Breaks the link if a trial shows that the next one will have the current secret. Parks.
-void BusLinks::Renew(LinkId id) {
+// Valkey and 0.7.0 get the login by password only with a restart, and Valkey logs each trial.
+bool BusLinks::NeedsRenewal(const Link& link) const {
+  const bool is_old = link.norn_level && ClaimedSender{.norn_level = *link.norn_level}.is_old();
+  return !link.dialled.empty() && !settings_.IsCurrent(link.secret) &&
+         (settings_.has_secret() || !is_old);
+}
+
+// Tries whether the next link would have a current secret or key. Returns true if it has broken the link for that reason. Parks.
+bool BusLinks::Renew(LinkId id) {
   auto found = links_.find(id);
-  if (found == links_.end() || settings_.IsCurrent(found->second->secret)) return;
+  if (found == links_.end() || !NeedsRenewal(*found->second)) return false;
   const std::string address = found->second->dialled;
   const absl::StatusOr<BusStream> trial =
       door_.Connect(address, found->second->proven, env_.clock().Now() + settings_.node_timeout);
+  if (!trial.ok() || trial->peer.secret.empty() || !settings_.IsCurrent(trial->peer.secret))
+    return false;
+  NoteProvenKey(trial->peer.id, trial->peer.secret);
   found = links_.find(id);
-  if (found == links_.end() || !trial.ok() || trial->peer.secret.empty()) return;
-  if (settings_.IsCurrent(trial->peer.secret)) End(*found->second);
+  if (found == links_.end() || settings_.IsCurrent(found->second->secret)) return false;
+  End(*found->second);
+  return true;
+}
+
+void BusLinks::NoteProvenKey(const NodeId& node, const std::string& secret) {
+  if (settings_.has_secret() || node.empty() || !settings_.IsCurrent(secret)) return;
+  for (const auto& [id, link] : links_) {
+    if (link->proven != node || settings_.IsCurrent(link->secret)) continue;
+    link->secret = secret;
+    events_.OnRenewed(id, secret);
+  }
 }
 
 // ---- sending ----

@@ -3,7 +3,8 @@
 // sends. It does not know what a message means.
 //
 // After a change of secrets, each node renews its own links a few at a time, and only to peers that
-// have the new secret: a lease needs most links to stay.
+// have the new secret: a lease needs most links to stay. After a change of passwords, a link that has
+// logged in stays, and takes the key that another login of its node has proven.
 //
 // Lives on the bus's executor, and all calls come from there (bus_proxy.h). One fiber reads each
 // link; it holds no buffer while nothing arrives.
@@ -11,6 +12,7 @@
 #include <cstdint>
 #include <map>
 #include <memory>
+#include <optional>
 #include <set>
 #include <string>
 #include <string_view>
@@ -36,10 +38,15 @@ class BusEvents {
     std::string secret;
     cluster::NodeId dialled = {};  // these two: the arguments of Connect, or empty and 0
     uint64_t attempt = 0;
+    // BusProxy's notes on a link without a login.
+    bool is_meeting = false;  // it was dialled to a node that was no member
+    std::optional<ClaimedSender> claimed = {};
   };
 
   virtual ~BusEvents() = default;
   virtual void OnOpened(Opened opened) = 0;
+  // The node of a link that has logged in has now proven the key `secret` too.
+  virtual void OnRenewed(cluster::LinkId link, std::string secret) = 0;
   // `refused`: by the host, or by a firewall on the way.
   virtual void OnAttemptFailed(const cluster::NodeId& node, uint64_t attempt, bool refused) = 0;
   // The link passes no more messages, and its socket stays open until Close: a voter that reads its
@@ -87,6 +94,8 @@ class BusLinks {
   void CloseAll();
   // Breaks all links, so that new ones take their place.
   void DropAll();
+  // The same for one link, if it still exists.
+  void Drop(cluster::LinkId link);
 
   const BusSettings& settings() const { return settings_; }
   // Also breaks the links that the secrets no longer admit, and renews those with an older secret.
@@ -116,8 +125,11 @@ class BusLinks {
   bool NoteLevel(Link& link, std::string_view bytes);
   void Write(Link& link);
   void End(Link& link, bool is_orderly = false);
-  void RenewInTime();
-  void Renew(cluster::LinkId id);
+  // `hurries`: the first trials begin at once.
+  void RenewInTime(bool hurries);
+  bool NeedsRenewal(const Link& link) const;
+  bool Renew(cluster::LinkId id);
+  void NoteProvenKey(const cluster::NodeId& node, const std::string& secret);
   cluster::LinkId NextId() { return {++last_id_}; }
 
   env::Env& env_;

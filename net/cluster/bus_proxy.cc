@@ -78,6 +78,29 @@ void BusProxy::SetSettings(const BusSettings& settings) {
   if (settings == settings_) return;
   settings_ = settings;
   PostToBus([this, copy = settings]() mutable { links_.SetSettings(std::move(copy)); });
+  if (!settings_.passwords.is_required) return;
+  for (const auto& [id, link] : open_) {
+    if (!PasswordsAdmit(link)) PostToBus([this, dropped = id] { links_.Drop(dropped); });
+  }
+}
+
+bool BusProxy::PasswordsAdmit(const Opened& link) const {
+  if (!settings_.passwords.is_required || !link.claimed) return true;
+  return link.attempt == 0 ? settings_.AcceptsWithoutLogin(*link.claimed)
+                           : settings_.DialsWithoutLogin(!link.is_meeting, link.claimed->is_old());
+}
+
+std::set<NodeId> BusProxy::ProvenNodes(const BusSettings& settings) const {
+  std::set<NodeId> incoming;
+  for (const auto& [id, link] : open_) {
+    if (link.attempt == 0 && !link.proven.empty()) incoming.insert(link.proven);
+  }
+  std::set<NodeId> proven;
+  for (const auto& [id, link] : open_) {
+    if (link.attempt != 0 && incoming.contains(link.proven) && settings.IsCurrent(link.secret))
+      proven.insert(link.proven);
+  }
+  return proven;
 }
 
 void BusProxy::Connect(const NodeId& node, bool is_member, const std::string& ip, uint16_t port,
@@ -165,8 +188,16 @@ void BusProxy::OnOpened(Opened opened) {
     open_[opened.link] = opened;
     owner_.OnLinkCount(1);
     if (opened.attempt == 0) return owner_.OnAccepted(opened.link, opened.facts);
+    const auto attempt = attempts_.find(opened.dialled);
+    open_[opened.link].is_meeting = attempt != attempts_.end() && attempt->second.address.empty();
     if (!EndAttempt(opened.dialled, opened.attempt)) return Close(opened.link);
     owner_.OnConnected(opened.dialled, opened.link, opened.facts);
+  });
+}
+
+void BusProxy::OnRenewed(LinkId link, std::string secret) {
+  Deliver(0, [this, link, secret = std::move(secret)] {
+    if (const auto found = open_.find(link); found != open_.end()) found->second.secret = secret;
   });
 }
 
@@ -196,7 +227,7 @@ void BusProxy::HandleMessages(LinkId link, std::string_view messages) {
   while (!messages.empty()) {
     const auto found = open_.find(link);
     if (found == open_.end()) return;
-    const Opened& opened = found->second;
+    Opened& opened = found->second;
     const absl::StatusOr<size_t> size =
         cluster::NextBusMessageBytes(messages, BusLinks::kMessageBytesMax);
     CHECK(size.ok() && *size <= messages.size());
@@ -210,6 +241,12 @@ void BusProxy::HandleMessages(LinkId link, std::string_view messages) {
     if (!opened.proven.empty() && message_.header && message_.header->sender != opened.proven) {
       log_.Verbose("Cluster bus link to {} closed: its node has another id now",
                    opened.facts.peer_ip);
+      Close(link);
+      return owner_.OnLinkDown(link, /*is_orderly=*/false);
+    }
+    if (opened.proven.empty() && message_.header)
+      opened.claimed = ClaimedSender{message_.header->sender, message_.header->norn_level};
+    if (!PasswordsAdmit(opened)) {
       Close(link);
       return owner_.OnLinkDown(link, /*is_orderly=*/false);
     }

@@ -16,6 +16,7 @@
 
 #include <cstdint>
 #include <map>
+#include <set>
 #include <string>
 #include <string_view>
 #include <variant>
@@ -69,7 +70,10 @@ class BusProxy final : private BusEvents {
   void DropAll();
 
   const BusSettings& settings() const { return settings_; }
+  // Also breaks the links without a login that the passwords no longer admit.
   void SetSettings(const BusSettings& settings);
+  // Returns the nodes that have logged in on links of both directions, on this node's own with a key that is current by `settings`.
+  std::set<cluster::NodeId> ProvenNodes(const BusSettings& settings) const;
 
   // ---- commands; they are queued until Flush ----
 
@@ -124,6 +128,7 @@ class BusProxy final : private BusEvents {
 
   // ---- on the bus's executor ----
   void OnOpened(Opened opened) override;
+  void OnRenewed(cluster::LinkId link, std::string secret) override;
   void OnAttemptFailed(const cluster::NodeId& node, uint64_t attempt, bool refused) override;
   void OnEnded(cluster::LinkId link, bool is_orderly) override;
   void OnRead(cluster::LinkId link, std::string messages, bool has_more) override;
@@ -142,6 +147,7 @@ class BusProxy final : private BusEvents {
   void PostToBus(Call call);
   // Returns false if the attempt was given up.
   bool EndAttempt(const cluster::NodeId& node, uint64_t attempt);
+  bool PasswordsAdmit(const Opened& link) const;
   void HandleMessages(cluster::LinkId link, std::string_view messages);
   // Returns false if the link was not open.
   bool Forget(cluster::LinkId link);

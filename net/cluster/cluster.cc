@@ -106,8 +106,7 @@ absl::Status Cluster::Listen() {
     return absl::UnavailableError(
         fmt::format("Failed listening on port {} (cluster), aborting.", BusPort()));
   }
-  if (!options().tls_cluster && !logins_.has_secret() &&
-      !std::ranges::all_of(options().bind, IsLoopbackBind)) {
+  if (logins_.IsBusOpen() && !std::ranges::all_of(options().bind, IsLoopbackBind)) {
     state().log.Warning(
         "The cluster bus (port {}) is open to other machines without tls-cluster: whoever reaches "
         "it can change the cluster. Set cluster-secret, or let a firewall keep it to the nodes.",
@@ -132,6 +131,7 @@ absl::Status Cluster::LoadFiles() {
   if (absl::Status applied = ApplySecrets(options()); !applied.ok()) return applied;
   if (absl::Status locked = startup_.Lock(); !locked.ok()) return locked;
 
+  if (absl::Status loaded = logins_.Load(); !loaded.ok()) return loaded;
   if (absl::Status loaded = upstream_.Load(); !loaded.ok()) return loaded;
   if (absl::Status loaded = startup_.Load(); !loaded.ok()) return loaded;
   if (startup_.file()) logins_.SetRememberedId(startup_.file()->Myself().id.str());
@@ -161,7 +161,7 @@ void Cluster::JoinBus() {
                                      .wall = Wall()},
                                     &flight_.log());
   StepMember();
-  bus_.SetSettings(logins_.TakeSettings().value());
+  bus_.SetSettings(logins_.TakeSettings(bus_).value());
   bus_.Start();
   env::Executor& executor = node_.env().executor();
   saver_.Start();
@@ -308,6 +308,7 @@ void Cluster::RunClock() {
       WatchBusyTimes(now);
       bus_.GiveUpOldAddresses(member_->view());
       peers_.links().Tick(now);
+      logins_.Tick();
       StepMember();
       Pump();
       if (loaded_) {
@@ -401,7 +402,7 @@ void Cluster::ExitAsClone() {
 // ---- what the member and replication ask ----
 
 void Cluster::Pump() {
-  if (const std::optional<BusSettings> settings = logins_.TakeSettings())
+  if (const std::optional<BusSettings> settings = logins_.TakeSettings(bus_))
     bus_.SetSettings(*settings);
   actions_.Pump();
   for (ClusterExtension* extension : extensions_) extension->OnMemberInput();

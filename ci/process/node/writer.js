@@ -23,7 +23,8 @@ async function writeKey(cluster, key, state) {
 
 async function main() {
   const nodes = process.argv.slice(2).map((port) => ({host: '127.0.0.1', port: Number(port)}));
-  const cluster = new Redis.Cluster(nodes, {clusterRetryStrategy: () => 50, retryDelayOnMoved: 0});
+  const cluster = new Redis.Cluster(nodes, {clusterRetryStrategy: () => 50, retryDelayOnMoved: 0,
+    redisOptions: {password: process.env.REDISCLI_AUTH}});
   cluster.on('error', () => {});
   const state = {promised: {}, longest_ms: 0, errors: [], done: false};
   const keys = Array.from({length: KEYS}, (_, i) => `writer:${i}`);

@@ -42,6 +42,7 @@ bool ReadLoginText(std::string_view text, LoginFrame& frame) {
   switch (frame.step) {
     case LoginFrame::Step::kHello:
     case LoginFrame::Step::kOffer:
+    case LoginFrame::Step::kPassword:
     case LoginFrame::Step::kChallenge:
       return ReadIdAndNonce(text, frame);
     case LoginFrame::Step::kProofs:
@@ -51,6 +52,7 @@ bool ReadLoginText(std::string_view text, LoginFrame& frame) {
     case LoginFrame::Step::kNoSecret:
     case LoginFrame::Step::kWrong:
     case LoginFrame::Step::kRequired:
+    case LoginFrame::Step::kProtected:
       return text.empty();
   }
   return false;

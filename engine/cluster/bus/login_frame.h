@@ -26,12 +26,14 @@ struct LoginFrame {
   enum class Step : char {
     kHello = 'H',      // id, nonce; the sender requires a secret
     kOffer = 'O',      // the same, but it can do without
+    kPassword = 'Q',   // the same, but it has only passwords. 0.7.0 ends the link, like Valkey
     kChallenge = 'C',  // id, nonce
-    kProofs = 'P',     // one or two proofs
+    kProofs = 'P',     // one or two proofs; after kWrong, another such frame may follow
     kAnswer = 'A',     // one proof, standing
     kNoSecret = 'N',   // the sender has none; messages may follow
     kWrong = 'W',      // no proof fits
     kRequired = 'R',   // the answer to messages without a login
+    kProtected = 'D',  // the sender is in protected mode
   };
 
   bool operator==(const LoginFrame&) const = default;

@@ -111,6 +111,11 @@ ServerOptions NodeSet::OptionsOf(size_t node, const Scenario& scenario, const Dr
     options.emplace_back("primaryuser", user);
     options.emplace_back("primaryauth", user + "-password");
   }
+  // The manual's step for going back to a release that cannot log in with a password.
+  const bool goes_back = scenario.upgrade.back_percent > 0 ||
+                         drawn.Option(kReleaseOption).find(' ') != std::string::npos;
+  if (goes_back && (has_users_ || has("requirepass")) && !has("cluster-secret"))
+    options.emplace_back("cluster-secret-required", "no");
   return options;
 }
 
