@@ -1,14 +1,18 @@
-"""A password changes with an overlap, and a new one in the configuration replaces one that was set at an endpoint."""
+"""A password changes with an overlap, and the later of a change in a node's files and one at an endpoint wins."""
 
+import os
 import subprocess
 import tempfile
 import unittest
 
-from endpoints import EndpointCase
+from cluster import unlock
+from endpoints import EndpointCase, pipeline
 from harness import HOST, NORN, free_port, wait_for
 from wire import Wire
 
 PASSWORDS = ("first", "second", "third", "shared")
+SECRET = {"cluster-secret": "a-secret-of-this-test"}
+ADMIN = "user admin on >pw ~* &* +@all\n"
 
 
 def valid_at(port, user="default"):
@@ -20,8 +24,7 @@ class Rotation(EndpointCase):
     def test_the_later_change_wins(self):
         endpoint, sentinel = free_port(), free_port()
         flags = {"endpoint-port": str(endpoint), "sentinel-port": str(sentinel), "cluster-single-shard": "yes", "requirepass": "first",
-                 "cluster-secret": "a-secret-of-this-test", "requirepass-overrides-shared": "yes", "sentinel-password": "second",
-                 "sentinel-password-previous": "first"}
+                 "cluster-secret": "a-secret-of-this-test", "sentinel-password": "second", "sentinel-password-previous": "first"}
         server = self.node(flags=flags)
 
         def restart(more):
@@ -43,8 +46,77 @@ class Rotation(EndpointCase):
         self.assertEqual(valid_at(server.port), {"shared"})
         server = restart({"requirepass": "third", "requirepass-previous": "second"})
         self.assertEqual(valid_at(server.port), {"second", "third"})
-        server = restart({"requirepass": "third", "requirepass-overrides-shared": "no"})
-        self.assertEqual(valid_at(server.port), {"shared"})
+        for _ in range(2):
+            server = restart({"requirepass": "third"})
+            self.assertEqual(valid_at(server.port), {"third"})
+
+    def pair(self, flags, **how):
+        """Returns a node with all slots, a second node, and a client of the first one's endpoint."""
+        first, second = (self.member({**SECRET, **flags}, **how) for _ in range(2))
+        for server in (first, second):
+            unlock(server, "admin", "pw")
+        self.form([first], others=[second])
+        return first, second, self.admin_at(first)
+
+    def admin_at(self, server):
+        wire = self.connect(server)
+        self.assertEqual(wire.run("AUTH", "admin", "pw"), "OK")
+        return wire
+
+    def restart(self, server, flags, **how):
+        server.kill()
+        server = self.member({**SECRET, **flags}, folder=server.folder, port=server.port, **how)
+        unlock(server, "admin", "pw")
+        return server
+
+    def test_a_change_of_one_file_reaches_all_nodes_once(self):
+        def users(app, more=""):
+            return f"{ADMIN}user app on >{app} +@all\n{more}"
+        first, second, admin = self.pair({"requirepass": "first"}, config=users("first", "user gone on >first\nuser kept on >first\n"))
+        for user in ("default", "app", "gone", "kept"):
+            self.assertEqual(admin.run("ACL", "SETUSER", user, "resetpass", ">shared", "-echo"), "OK")
+        self.assertEqual(admin.run("CONFIG", "SET", "maxmemory-policy", "allkeys-lru", "lfu-log-factor", "7"), "OK")
+        flags, config = {"requirepass": "second", "maxmemory-policy": "allkeys-lfu"}, users("second", "user kept on >first +get\n")
+
+        def state_of(server):
+            options = [server.ask("CONFIG", "GET", name)[1] for name in ("maxmemory-policy", "lfu-log-factor")]
+            return [valid_at(server.port, user) for user in ("default", "app", "gone", "kept")], options
+        expected = [{"second"}, {"second"}, set(), {"shared"}], [b"allkeys-lfu", b"7"]
+        second = self.restart(second, flags, config=config)
+        self.assertEqual(state_of(second), expected)
+        wait_for(lambda: state_of(first) == expected, "the node with the old file has the changes")
+        self.assertIn(b"-echo", first.ask("ACL", "GETUSER", "app")[5])
+        self.assertEqual(first.ask("ACL", "GETUSER", "kept")[5], b"-@all +get")
+        self.assertEqual(admin.run("CONFIG", "SET", "requirepass", "third"), "OK")
+        first = self.restart(first, flags, config=config)
+        self.assertEqual(self.admin_at(first).run("ACL", "SETUSER", "app", "-time"), "OK")
+        self.assertEqual([valid_at(server.port) for server in (first, second)], [{"third"}] * 2)
+
+    def test_a_saved_value_does_not_return(self):
+        first, second, admin = self.pair({"requirepass": "first"}, config=ADMIN)
+        for command in ("requirepass second", "lfu-log-factor 7"):
+            self.assertEqual(admin.run("CONFIG", "SET", *command.split()), "OK")
+        self.assertEqual(second.ask("CONFIG", "REWRITE"), "OK")
+        second.kill()
+        for command in ("requirepass third", "lfu-log-factor 8"):
+            wait_for(lambda command=command: admin.run("CONFIG", "SET", *command.split()) == "OK", "the endpoint takes the change")
+        second = self.restart(second, {}, file=os.path.join(second.folder, "server.conf"))
+        self.assertEqual(self.admin_at(second).run("CONFIG", "GET", "lfu-log-factor")[1], b"8")
+        self.assertEqual([valid_at(server.port) for server in (first, second)], [{"third"}] * 2)
+        with second.wire() as wire:
+            steps = (("ACL", "SETUSER", "default", ">shared"), ("CONFIG", "REWRITE"), ("ACL", "SETUSER", "default", "<third"), ("CONFIG", "REWRITE"))
+            self.assertEqual(pipeline(wire, *steps), ["OK"] * 4)
+        wait_for(lambda: [valid_at(server.port) for server in (first, second)] == [{"shared"}] * 2, "the saved change reaches both nodes")
+
+    def test_only_by_the_option_a_new_node_brings_its_password(self):
+        flags = {"requirepass": "first", "requirepass-overrides-shared": "yes"}
+        first, _, admin = self.pair(flags, config=ADMIN)
+        self.assertEqual(admin.run("CONFIG", "SET", "requirepass", "shared"), "OK")
+        for more, expected in (({}, "shared"), ({"requirepass": "second", "requirepass-overrides-shared": "no"}, "shared"),
+                               ({"requirepass": "third"}, "third")):
+            new = self.member({**SECRET, **flags, **more, "cluster-seeds": f"{HOST}:{first.port + 10000}"}, config=ADMIN)
+            self.admin_at(new)
+            wait_for(lambda new=new, expected=expected: valid_at(first.port) == valid_at(new.port) == {expected}, expected)
 
     def test_a_change_of_rights_leaves_the_passwords_to_the_configuration(self):
         def write_users(text):
@@ -68,10 +140,10 @@ class Rotation(EndpointCase):
             write_users("user app on >third +@all\nuser own on >third +@all\n")
             self.assertEqual(admin.run("ACL", "LOAD"), "OK")
             self.assertEqual(gone.read_until_closed(), b"")
-        self.assertEqual([valid_at(server.port, user) for user in ("app", "gone", "own")], [{"third"}, set(), {"shared"}])
+        self.assertEqual([valid_at(server.port, user) for user in ("app", "gone", "own")], [{"third"}, set(), {"third"}])
         self.assertEqual(server.stop(), 0)
         server = self.again(server, flags)
-        self.assertEqual([valid_at(server.port, user) for user in ("default", "app", "gone", "own")], [{"second"}, {"third"}, set(), {"shared"}])
+        self.assertEqual([valid_at(server.port, user) for user in ("default", "app", "gone", "own")], [{"second"}, {"third"}, set(), {"third"}])
         with server.wire() as wire:
             wire.run("AUTH", "app", "third")
             self.assertIn("NOPERM", str(wire.run("ECHO", "x")))

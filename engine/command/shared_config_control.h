@@ -7,6 +7,7 @@
 #include <string_view>
 
 #include "absl/status/statusor.h"
+#include "engine/acl/users.h"
 #include "engine/command/command.h"
 
 namespace norn {
@@ -36,6 +37,11 @@ class SharedConfigControl {
   // ---- executor 0 ----
   // This node has left its cluster (CLUSTER RESET). Parks.
   virtual void Forget() = 0;
+  // ACL LOAD has read these, and put them in force except where a record wins. Requires: the caller's side holds every token. Parks.
+  virtual void OnAclFileLoaded(const acl::Users& users, const acl::Roles& roles) = 0;
+  // CONFIG REWRITE has saved these, or ACL SAVE if `options` is null. Parks.
+  virtual void OnFileWritten(const config::Options* options, const acl::Users& users,
+                             const acl::Roles& roles) = 0;
   // Returns the shared users and options, as lines of commands that restore them (engine/shared_config/settings_script.h). Never parks.
   virtual std::string ExportSettings() = 0;
   // Returns lines of INFO cluster.

@@ -10,6 +10,7 @@
 #include "engine/base/plant.h"
 #include "engine/base/status.h"
 #include "engine/command/access.h"
+#include "engine/command/shared_config_control.h"
 #include "engine/config/path.h"
 #include "engine/env/file_modes.h"
 #include "engine/families/acl/configured_users.h"
@@ -394,6 +395,10 @@ absl::Status NodeAccess::LoadFile(ClientId self) {
   OverlayRoles(shared_roles_);
   Overlay(WithConfiguredPasswords(shared_), &file->users);
   Publish(std::move(file->users), self);
+  if (SharedConfigControl* const shared = node_.shared_config()) {
+    OnExecutorFiber(node_.env().executor(), 0,
+                    [&] { shared->OnAclFileLoaded(*configured_, configured_roles_); });
+  }
   return absl::OkStatus();
 }
 
@@ -403,8 +408,12 @@ absl::Status NodeAccess::SaveFile() {
   OnExecutorFiber(node_.env().executor(), 0, [&] {
     while (saving_) save_turn_.Wait(Instant::Never());
     saving_ = true;
-    const std::string text = acl::RolesText(roles()) + acl::UsersText(users());
-    status = env::ReplacePrivately(node_.env().disk(), FilePath(), text);
+    const std::shared_ptr<const acl::Users> saved_users = node_.state(0).users;
+    const std::shared_ptr<const acl::Roles> saved_roles = node_.state(0).roles;
+    status = env::ReplacePrivately(node_.env().disk(), FilePath(),
+                                   acl::RolesText(*saved_roles) + acl::UsersText(*saved_users));
+    if (status.ok() && node_.shared_config() != nullptr)
+      node_.shared_config()->OnFileWritten(nullptr, *saved_users, *saved_roles);
     if (!status.ok()) {
       node_.state(0).log.Warning("Error writing the ACL file for ACL SAVE: {}", MessageOf(status));
       status = absl::InternalError(

@@ -5,6 +5,7 @@
 
 #include "engine/base/plain_text.h"
 #include "engine/base/status.h"
+#include "engine/command/shared_config_control.h"
 #include "engine/config/durability.h"
 #include "engine/config/rewrite.h"
 #include "engine/config/secret_words.h"
@@ -137,11 +138,17 @@ absl::Status NodeConfig::RewriteAtZero() {
   if (!plain.ok()) return plain.status();
   const config::FileAccess files = ConfigFiles(env_.disk(), config.working_dir);
   config.users = config::UsersOfNextStart(*plain, config, files);
-  const auto user_lines = UserLinesToWrite(config, *states_[0]->users, *states_[0]->roles);
+  const std::shared_ptr<const acl::Users> users = states_[0]->users;
+  const std::shared_ptr<const acl::Roles> roles = states_[0]->roles;
+  const auto user_lines = UserLinesToWrite(config, *users, *roles);
   if (!user_lines.ok()) return user_lines.status();
   const std::string text = config::Rewrite(*plain, config, *user_lines, &files);
-  return config::HasSecret(text) ? env::ReplacePrivately(env_.disk(), config.file, text)
-                                 : env_.disk().Replace(config.file, text);
+  absl::Status written = config::HasSecret(text)
+                             ? env::ReplacePrivately(env_.disk(), config.file, text)
+                             : env_.disk().Replace(config.file, text);
+  SharedConfigControl* const shared = states_[0]->node.shared_config();
+  if (written.ok() && shared != nullptr) shared->OnFileWritten(&config.options, *users, *roles);
+  return written;
 }
 
 void NodeConfig::SetUsableMemory(uint64_t bytes) {

@@ -10,7 +10,6 @@
 #include "engine/exec/partition/lock_set.h"
 #include "engine/exec/partition/script_home.h"
 #include "engine/persist/function_payload.h"
-#include "engine/shared_config/default_password.h"
 #include "engine/shared_config/user_record.h"
 #include "net/peer/login.h"
 #include "net/replication/sync_replication.h"
@@ -86,7 +85,7 @@ absl::Status ConfigApplier::CheckUser(const std::string& name, const shared_conf
     const acl::Rulebook book = RulebookOf(here().options());
     bound = shared_config::UsesConfiguredPasswords(*record.value)
                 ? acl::WithPasswordsOf(**user, acl::Find(node_.access().configured(), name), book)
-                : shared_config::WithValidPasswords(**user, here().options(), book);
+                : shared_config::WithoutPasswordStamp(**user, book);
     bound->Bind(*here().roles);
   }
   if (secret || name != UserOfNodes(credentials)) return absl::OkStatus();
@@ -137,7 +136,9 @@ absl::Status ConfigApplier::CheckLibraries(const shared_config::Table& libraries
 ConfigApplier::Due ConfigApplier::DueOf(shared_config::Kind kind) const {
   const std::map<std::string, Stamp>& applied = applied_.at(static_cast<size_t>(kind));
   Due due;
-  for (const auto& [name, record] : state_.table(kind).records) {
+  for (const auto& [name, shared] : state_.table(kind).records) {
+    const shared_config::Record* const own = overrides_.Find(kind, name);
+    const shared_config::Record& record = own != nullptr ? *own : shared;
     const auto stamp = applied.find(name);
     if (stamp == applied.end() || stamp->second.first != record.version ||
         stamp->second.second != record.origin) {
@@ -148,6 +149,44 @@ ConfigApplier::Due ConfigApplier::DueOf(shared_config::Kind kind) const {
     if (state_.Find(kind, name) == nullptr) due[name] = {};
   }
   return due;
+}
+
+ConfigApplier::Due ConfigApplier::TakeDue(shared_config::Kind kind) {
+  Due due = DueOf(kind);
+  std::erase_if(due, [&](const auto& entry) {
+    const auto& [name, record] = entry;
+    const auto found = in_force_.find({kind, name});
+    if (found == in_force_.end()) return false;
+    const bool is_in_force = found->second == record.value;
+    if (!is_in_force || overrides_.Find(kind, name) == nullptr) in_force_.erase(found);
+    if (!is_in_force) return false;
+    NoteApplied(kind, name, record, absl::OkStatus());
+    // ACL LOAD must not bring back the former record, and finds this one in the file.
+    if (kind == shared_config::Kind::kUser) node_.access().Unshare(name);
+    if (const auto role = shared_config::RoleOfRecordName(name))
+      node_.access().UnshareRole(std::string(*role));
+    return true;
+  });
+  return due;
+}
+
+void ConfigApplier::NoteInForce(const shared_config::RecordKey& key) {
+  const shared_config::Record* const record = overrides_.Find(key.kind, key.name);
+  if (record != nullptr) in_force_[key] = record->value;
+}
+
+bool ConfigApplier::IsApplied(const shared_config::RecordKey& key) const {
+  const shared_config::Record* record = overrides_.Find(key.kind, key.name);
+  if (record == nullptr) record = state_.Find(key.kind, key.name);
+  const std::map<std::string, Stamp>& applied = applied_.at(static_cast<size_t>(key.kind));
+  const auto stamp = applied.find(key.name);
+  if (is_applying_ || record == nullptr || stamp == applied.end() ||
+      problems_.contains({key.kind, key.name})) {
+    return false;
+  }
+  const auto kept = in_force_.find(key);
+  return stamp->second == Stamp(record->version, record->origin) ||
+         (kept != in_force_.end() && kept->second == record->value);
 }
 
 void ConfigApplier::NoteApplied(shared_config::Kind kind, const std::string& name,
@@ -187,12 +226,18 @@ void ConfigApplier::ApplySettings(ClientId self) {
   if (!DueOf(shared_config::Kind::kUser).empty() || !DueOf(shared_config::Kind::kOption).empty()) {
     LockSet tokens(node_.env().executor(), here().partitions);
     tokens.Collect(EveryPartition(here().shard_count));
-    Due options = DueOf(shared_config::Kind::kOption);
-    ApplyRoles(&options, self);
-    ApplyUsers(DueOf(shared_config::Kind::kUser), self);
-    ApplyOptions(options);
+    ApplyUnderTokens(self);
   }
   ApplyScripts();
+}
+
+void ConfigApplier::ApplyUnderTokens(ClientId self) {
+  is_applying_ = true;
+  Due options = TakeDue(shared_config::Kind::kOption);
+  ApplyRoles(&options, self);
+  ApplyUsers(TakeDue(shared_config::Kind::kUser), self);
+  ApplyOptions(options);
+  is_applying_ = false;
 }
 
 void ConfigApplier::ApplyRoles(Due* options, ClientId self) {
@@ -225,21 +270,18 @@ void ConfigApplier::ApplyUsers(const Due& due, ClientId self) {
     absl::StatusOr<acl::UserRef> user = acl::UserRef();
     if (record.value) user = shared_config::UserOfRules(name, *record.value, book);
     if (user.ok() && *user != nullptr) {
-      user = std::make_shared<const acl::User>(
-          shared_config::WithValidPasswords(**user, here().options(), book));
+      user = std::make_shared<const acl::User>(shared_config::WithoutPasswordStamp(**user, book));
     }
     changed[name] = user.ok() ? *user : std::make_shared<const acl::User>(name, book);  // F3
     const bool configured = record.value && shared_config::UsesConfiguredPasswords(*record.value);
     node_.access().UseConfiguredPasswords(name, configured);
     const bool first = !applied_.at(static_cast<size_t>(shared_config::Kind::kUser)).contains(name);
-    if (first && record.value && acl::Find(*here().users, name) != nullptr) {
+    if (first && record.value && acl::Find(*here().users, name) != nullptr &&
+        overrides_.Find(shared_config::Kind::kUser, name) == nullptr) {
       here().log.Notice(
-          "User '{}' has the {} that were set at an endpoint of the cluster; "
-          "they win over this node's files and flags{}",
-          name, configured ? "rules" : "passwords and rules",
-          !configured && name == acl::kDefaultUser && here().options().requirepass_overrides_shared
-              ? ", unless requirepass has changed since"
-              : "");
+          "User '{}' has the {} that the cluster shares; they win over this node's files and flags "
+          "until those change",
+          name, configured ? "rules" : "passwords and rules");
     }
     NoteApplied(shared_config::Kind::kUser, name, record, user.status());
   }
@@ -291,6 +333,7 @@ void ConfigApplier::ApplyScripts() {
 
 void ConfigApplier::Forget() {
   applied_ = {};
+  in_force_.clear();
   scripts_floor_ = 0;
   problems_.clear();
 }

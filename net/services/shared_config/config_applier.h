@@ -8,6 +8,7 @@
 //   F3  A user whose rules this node cannot parse is disabled, and such a role grants nothing.
 //   F4  A change of a user that this node has missed may be older than its clients' logins, so those are checked again. After a change
 //       that it took part in, clients stay logged in, as on one server.
+//   F5  A change of this node's files overrides its record until the cluster has it (engine/shared_config/file_changes.h).
 //
 // Runs on executor 0.
 
@@ -22,6 +23,7 @@
 #include "absl/status/status.h"
 #include "engine/command/peer_links.h"
 #include "engine/node/node.h"
+#include "engine/shared_config/file_values.h"
 #include "engine/shared_config/state.h"
 
 namespace norn::net {
@@ -39,9 +41,18 @@ class ConfigApplier {
   // after its reply.
   void ApplySettings(ClientId self);
   void ApplyLibraries();
+  // Applies users and options. Requires: the caller's side holds every token.
+  void ApplyUnderTokens(ClientId self);
   // Call after Forget. Deletes the shared users that no file of this node defines.
   void DropSharedUsers();
 
+  // F5, for the next ApplySettings.
+  void SetOverrides(shared_config::State overrides) { overrides_ = std::move(overrides); }
+  // The override of that record was saved from what is in force. Applying it could undo a later command on the normal port, so neither
+  // it nor the record that it becomes is applied.
+  void NoteInForce(const shared_config::RecordKey& key);
+  // Tells whether that record, or its override, has been applied without a problem.
+  bool IsApplied(const shared_config::RecordKey& key) const;
   // F4, for the next ApplySettings.
   void NoteMissedUser() { missed_user_ = true; }
 
@@ -65,6 +76,8 @@ class ConfigApplier {
   using Due = std::map<std::string, shared_config::Record>;
 
   Due DueOf(shared_config::Kind kind) const;
+  // The same without the records of NoteInForce, which count as applied afterwards.
+  Due TakeDue(shared_config::Kind kind);
   void NoteApplied(shared_config::Kind kind, const std::string& name,
                    const shared_config::Record& record, const absl::Status& outcome);
   void NoteOutcome(shared_config::Kind kind, const std::string& name, const absl::Status& outcome);
@@ -88,10 +101,13 @@ class ConfigApplier {
   PeerLinks& links_;
   const shared_config::State& state_;
   std::array<std::map<std::string, Stamp>, shared_config::kKinds.size()> applied_;
+  shared_config::State overrides_;
+  std::map<shared_config::RecordKey, std::optional<std::string>> in_force_;  // by NoteInForce
   uint64_t scripts_floor_ = 0;
   std::optional<SlotSet> slots_;  // of this node's shard, at the last HasGainedSlots
   SlotSet stable_slots_;          // of the executor, at that time
   bool missed_user_ = false;
+  bool is_applying_ = false;  // a record in applied_ may not be in force yet
   std::map<std::pair<shared_config::Kind, std::string>, std::string> problems_;
 };
 

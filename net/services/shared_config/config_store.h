@@ -1,5 +1,6 @@
 #pragma once
 // ConfigStore: holds this node's State in memory, applies it, and saves it in a file (cluster-config-file + ".shared").
+// It also holds the changes of this node's own files, and saves its memory of those in cluster-config-file + ".configured".
 //
 // Three separate CoalescedTasks follow the state, so that revoking a permission waits neither for the disk nor for
 // paused writes.
@@ -7,12 +8,14 @@
 // Runs on executor 0.
 
 #include <cstdint>
+#include <set>
 #include <string>
 #include <string_view>
 
 #include "absl/status/status.h"
 #include "engine/fiber/coalesced_task.h"
 #include "engine/persist/state_file.h"
+#include "engine/shared_config/file_changes.h"
 #include "engine/shared_config/state.h"
 #include "engine/shared_config/turn.h"
 #include "net/services/shared_config/config_applier.h"
@@ -24,12 +27,29 @@ class ConfigStore {
   // The arguments must outlive this object.
   ConfigStore(Node& node, PeerLinks& links);
 
-  // Reads the file and applies its users, options and scripts. An error says why the server must not start. Parks.
+  // Reads the files and applies their users, options and scripts. An error says why the server must not start. Parks.
   absl::Status Load();
   // Call when the data is loaded; `id` is this node's id. Discards the state if another node stored it. Parks.
   void Start(const std::string& id);
   // Empties the state and the file; `id` is the node's from now on. Parks.
   void Forget(const std::string& id);
+
+  // Tells whether this node has an endpoint or a record. Other nodes keep no memory of their files.
+  bool IsSharing() const;
+
+  // ---- changes of this node's files ----
+  // As in SharedConfigControl.
+  void OnAclFileLoaded(const acl::Users& users, const acl::Roles& roles);
+  void OnFileWritten(const config::Options* options, const acl::Users& users,
+                     const acl::Roles& roles);
+  bool has_file_changes() const { return !file_changes_.empty(); }
+  // Returns the records that this node has to publish. Requires that it is current. Never parks.
+  std::set<shared_config::RecordKey> UnpublishedFileChanges();
+  // As FileChanges::Delta.
+  shared_config::State DeltaOfFileChange(const shared_config::RecordKey& key,
+                                         uint64_t version) const {
+    return file_changes_.Delta(key, version, id_, FileContext());
+  }
 
   const shared_config::State& state() const { return state_; }
   uint64_t digest() const { return digest_; }
@@ -58,13 +78,20 @@ class ConfigStore {
  private:
   // Tells whether `other` has a newer user, from a change that this node took no part in.
   bool BringsMissedUser(const shared_config::State& other) const;
+  absl::Status LoadState();
+  absl::Status LoadFileChanges();
+  shared_config::FileChanges::Context FileContext() const;
+  void OnFileChanges();
   void OnChange();
   void Save();
   Instant Now() { return node_.env().clock().Now(); }
 
   Node& node_;
   const persist::StateFile state_file_;
-  std::string id_;  // of the node that the state belongs to
+  const persist::StateFile memory_file_;
+  shared_config::FileChanges file_changes_;
+  std::string saved_memory_;  // the contents of memory_file_
+  std::string id_;            // of the node that the state belongs to
   shared_config::State state_;
   uint64_t digest_;
   uint64_t last_version_ = 0;

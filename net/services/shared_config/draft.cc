@@ -13,7 +13,7 @@
 #include "engine/command/access.h"
 #include "engine/command/errors.h"
 #include "engine/exec/partition/script_home.h"
-#include "engine/shared_config/default_password.h"
+#include "engine/shared_config/file_values.h"
 #include "engine/shared_config/user_record.h"
 
 namespace norn::net {
@@ -77,11 +77,10 @@ absl::StatusOr<UserToChange> FindUserToChange(std::string_view name, bool change
   // Older releases use the stored passwords of a marked user, so those are refreshed.
   if (!changes_passwords && (!marked || configured == nullptr))
     return UserToChange{.user = *stored, .uses_configured_passwords = marked, .needs_stamp = false};
-  return UserToChange{
-      .user = std::make_shared<const acl::User>(
-          marked ? acl::WithPasswordsOf(**stored, configured, book)
-                 : shared_config::WithValidPasswords(**stored, here.options(), book)),
-      .uses_configured_passwords = !changes_passwords};
+  return UserToChange{.user = std::make_shared<const acl::User>(
+                          marked ? acl::WithPasswordsOf(**stored, configured, book)
+                                 : shared_config::WithoutPasswordStamp(**stored, book)),
+                      .uses_configured_passwords = !changes_passwords};
 }
 
 Draft DraftRules(std::string_view name, std::span<const std::string> rules, Node& node,

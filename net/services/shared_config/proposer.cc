@@ -24,22 +24,52 @@ absl::Status AboutNode(absl::StatusCode code, std::string_view node, std::string
 
 }  // namespace
 
-std::string Proposer::Run(const SharedCommand& command) {
-  Attempt attempt{command, Now() + exchange_.patience()};
+bool Proposer::AwaitTurn(Instant deadline) {
   while (running_) {
-    if (queue_.Wait(attempt.deadline) == env::ParkResult::kDeadline) {
-      return Unchanged(absl::AbortedError("other changes are under way"));
-    }
+    if (queue_.Wait(deadline) == env::ParkResult::kDeadline) return false;
   }
   running_ = true;
-  std::string reply = RunAlone(attempt);
+  return true;
+}
+
+void Proposer::EndTurn() {
   running_ = false;
   queue_.WakeOne();
+}
+
+std::string Proposer::Run(const SharedCommand& command) {
+  Attempt attempt{&command, Now() + exchange_.patience()};
+  if (!AwaitTurn(attempt.deadline))
+    return Unchanged(absl::AbortedError("other changes are under way"));
+  std::string reply = RunAlone(attempt);
+  EndTurn();
   return reply;
 }
 
+absl::Status Proposer::Publish(const shared_config::RecordKey& key) {
+  Attempt attempt{nullptr, Now() + exchange_.patience()};
+  if (!AwaitTurn(attempt.deadline)) return absl::AbortedError("other changes are under way");
+  absl::Status status = CollectPromises(attempt);
+  shared_config::State delta;
+  if (status.ok()) delta = store_.DeltaOfFileChange(key, attempt.version);
+  const bool changes = delta.LastVersion() != 0;
+  if (changes) {
+    const shared_config::Request check{.step = shared_config::Request::Step::kCheck,
+                                       .state = delta};
+    status = Judge(attempt, exchange_.AskAll(exchange_.NodesUp(), check, attempt.deadline));
+    status.Update(CheckPromises());
+  }
+  if (changes && status.ok()) {
+    status = Commit(attempt, delta);
+  } else {
+    GiveUp(attempt.version);
+  }
+  EndTurn();
+  return status;
+}
+
 std::string Proposer::RunAlone(Attempt& attempt) {
-  const SharedCommand& command = attempt.command;
+  const SharedCommand& command = *attempt.command;
   // Only the errors of FUNCTION depend on what other nodes have.
   if (!command.is_about("function")) {
     const Draft first = DraftOf(command, node_, store_.state(), {});
@@ -55,11 +85,7 @@ std::string Proposer::RunAlone(Attempt& attempt) {
   shared_config::State delta;
   const bool changes = status.ok() && !draft.failed() && !draft.change.empty();
   if (changes) status = Check(attempt, draft.change, &delta);
-  exchange_.DropChangesAtJoin();
-  // The promises have expired, or this node has been reset or has joined a cluster.
-  if (status.ok() && store_.turn().holder(Now()) != exchange_.self()) {
-    status = absl::AbortedError("the other nodes took too long");
-  }
+  status.Update(CheckPromises());
   if (!status.ok() || !changes) {
     GiveUp(attempt.version);
     return status.ok() ? draft.reply : Unchanged(status);
@@ -140,8 +166,14 @@ absl::Status Proposer::Check(const Attempt& attempt, const shared_config::Change
   return Judge(attempt, outcomes);
 }
 
+absl::Status Proposer::CheckPromises() {
+  exchange_.DropChangesAtJoin();
+  if (store_.turn().holder(Now()) == exchange_.self()) return absl::OkStatus();
+  return absl::AbortedError("the other nodes took too long");
+}
+
 absl::Status Proposer::Commit(const Attempt& attempt, const shared_config::State& delta) {
-  store_.Merge(delta, attempt.command.client);
+  store_.Merge(delta, attempt.command != nullptr ? attempt.command->client : ClientId{});
   const uint64_t digest = store_.digest();
   exchange_.Finish(attempt.version);
   const std::vector<std::string> nodes = exchange_.NodesUp();
@@ -164,7 +196,7 @@ absl::Status Proposer::LoadAgain(const Attempt& attempt) {
   const shared_config::Request load{
       .step = shared_config::Request::Step::kCache,
       .version = store_.state().table(shared_config::Kind::kScript).floor,
-      .scripts = {std::string(attempt.command.args[2])}};
+      .scripts = {std::string(attempt.command->args[2])}};
   std::vector<std::string> nodes = exchange_.NodesUp();
   const uint64_t digest = store_.digest();
   if (confirmed_digest_ == digest) {  // P4
@@ -185,7 +217,7 @@ absl::Status Proposer::Judge(const Attempt& attempt, const ConfigExchange::Outco
   using Verdict = shared_config::Response::Verdict;
   absl::Status taken;
   for (const auto& [node, outcome] : outcomes) {
-    if (absl::IsUnimplemented(outcome.status()) && attempt.command.is_about("script")) continue;
+    if (absl::IsUnimplemented(outcome.status()) && attempt.is_about_scripts()) continue;
     if (!outcome.ok()) return AboutNode(outcome.status().code(), node, MessageOf(outcome.status()));
     if (outcome->verdict == Verdict::kTaken) {
       taken = absl::AbortedError("other changes are under way");
@@ -216,8 +248,8 @@ absl::Status Proposer::NeedMajority(const ConfigExchange::Outcomes& outcomes) {
 
 absl::Status Proposer::TellOlderNodes(const Attempt& attempt,
                                       const ConfigExchange::Outcomes& outcomes) {
-  if (!attempt.command.is_about("script")) return absl::OkStatus();
-  const std::span<const std::string_view> args = attempt.command.args;
+  if (!attempt.is_about_scripts()) return absl::OkStatus();
+  const std::span<const std::string_view> args = attempt.command->args;
   PeerCommand command(args.begin(), args.end());
   command[0] = "SCRIPT";
   absl::Status status;

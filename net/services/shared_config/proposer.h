@@ -1,5 +1,5 @@
 #pragma once
-// Proposer: applies the change of one command at a time to all nodes.
+// Proposer: applies the change of one command, or of this node's files, at a time to all nodes.
 //
 //   1. promise  All nodes that are up give their promise (engine/shared_config/turn.h), and this node gets their records.
 //   2. check    Each says whether the change would work there.
@@ -35,16 +35,24 @@ class Proposer {
   // Returns the reply. Parks, for about twice ConfigExchange::patience at most.
   std::string Run(const SharedCommand& command);
 
+  // Makes the changes of this node's files a record, unless the cluster has them by now. Parks like Run.
+  absl::Status Publish(const shared_config::RecordKey& key);
+
   uint64_t failures() const { return failures_; }
 
  private:
   struct Attempt {
-    const SharedCommand& command;
+    bool is_about_scripts() const { return command != nullptr && command->is_about("script"); }
+
+    const SharedCommand* command;  // null: a change of this node's files
     Instant deadline;
     uint64_t version = 0;
     std::set<std::string> libraries = {};
   };
 
+  // Returns false at the deadline. Otherwise EndTurn must follow.
+  bool AwaitTurn(Instant deadline);
+  void EndTurn();
   std::string RunAlone(Attempt& attempt);
   // The errors of these say what the client is told, without its code. Aborted: another node holds the promises. Unavailable: a node
   // does not respond. ResourceExhausted: there is no majority. Others: a node refuses.
@@ -53,6 +61,8 @@ class Proposer {
   // Makes the change's delta, and has all nodes check it.
   absl::Status Check(const Attempt& attempt, const shared_config::Change& change,
                      shared_config::State* delta);
+  // Fails if the promises have expired, or this node has been reset or has joined a cluster.
+  absl::Status CheckPromises();
   absl::Status Commit(const Attempt& attempt, const shared_config::State& delta);
   absl::Status LoadAgain(const Attempt& attempt);
   absl::Status Judge(const Attempt& attempt, const ConfigExchange::Outcomes& outcomes);

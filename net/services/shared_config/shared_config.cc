@@ -6,6 +6,7 @@
 #include <utility>
 
 #include "engine/base/check.h"
+#include "engine/base/status.h"
 #include "engine/exec/partition/script_home.h"
 #include "engine/fiber/gather.h"
 #include "engine/shared_config/settings_script.h"
@@ -22,6 +23,9 @@ constexpr size_t kRecentScriptBytesMax = size_t{4} << 20;
 constexpr Duration kScriptSendWait = Duration::Seconds(1);
 // A node without slots runs no script that writes, and does not answer while it loads or saves at its start and end.
 constexpr Duration kScriptSendWaitWithoutSlots = Duration::Millis(50);
+// Between attempts to publish a change of the files, each of which writes to every node's disk.
+constexpr Duration kPublishPauseMin = Duration::Millis(250);
+constexpr Duration kPublishPauseMax = Duration::Seconds(10);
 
 }  // namespace
 
@@ -35,6 +39,7 @@ SharedConfig::SharedConfig(const ServiceContext& service)
                   SendScripts({peer}, {recent_scripts_.begin(), recent_scripts_.end()});
                 }),
       proposer_(node_, exchange_, store_),
+      publisher_(node_.env().executor(), [this] { PublishFileChanges(); }),
       sent_scripts_(node_.executor_count()),
       script_sender_(node_.env().executor(), [this] { SendQueuedScripts(); }) {
   node_.parts().shared_config = this;
@@ -50,6 +55,10 @@ absl::Status SharedConfig::Start() {
   exchange_.DropChangesAtJoin();
   started_ = true;
   Wake();
+  // The first SENTINEL FAILOVER must not have to wait for the users.
+  const config::Options& options = node_.state(0).options();
+  if ((options.sentinel_port != 0 || options.sentinel_tls_port != 0) && MayLackUsers())
+    catch_up_.Start();
   return absl::OkStatus();
 }
 
@@ -59,7 +68,44 @@ bool SharedConfig::ServesEndpoint() {
 }
 
 void SharedConfig::Wake() {
-  if (started_ && (ServesEndpoint() || !store_.empty())) catch_up_.Start();
+  if (!started_ || !store_.IsSharing()) return;
+  catch_up_.Start();
+  if (store_.has_file_changes() && publisher_.idle()) publisher_.Order();
+}
+
+void SharedConfig::OnAclFileLoaded(const acl::Users& users, const acl::Roles& roles) {
+  store_.OnAclFileLoaded(users, roles);
+  Wake();
+}
+
+void SharedConfig::OnFileWritten(const config::Options* options, const acl::Users& users,
+                                 const acl::Roles& roles) {
+  store_.OnFileWritten(options, users, roles);
+  Wake();
+}
+
+void SharedConfig::PublishFileChanges() {
+  ExecutorState& here = node_.state(0);
+  Duration pause = kPublishPauseMin;
+  while (store_.has_file_changes()) {
+    catch_up_.AwaitCurrent(Instant::Never());
+    absl::Status status;
+    for (const shared_config::RecordKey& key : store_.UnpublishedFileChanges()) {
+      const bool is_shared = store_.state().Find(key.kind, key.name) != nullptr;
+      const absl::Status published = proposer_.Publish(key);
+      status.Update(published);
+      if (is_shared && published.ok()) {
+        here.log.Notice("Of the cluster's shared {}, '{}' has changed in this node's files",
+                        NameOf(key.kind), key.name);
+      } else if (is_shared && pause == kPublishPauseMax) {
+        here.log.Warning("The change of '{}' in this node's files has not reached the others: {}",
+                         key.name, MessageOf(published));
+      }
+    }
+    if (status.ok()) continue;
+    node_.env().executor().Park(Now() + pause);
+    pause = std::min(pause + pause, kPublishPauseMax);
+  }
 }
 
 bool SharedConfig::AwaitCurrent(Instant deadline) {

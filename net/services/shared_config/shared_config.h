@@ -35,6 +35,9 @@ class SharedConfig final : public Service, public SharedConfigControl {
   void CacheScript(std::string_view body) override;
   absl::StatusOr<std::string> Answer(std::string_view node, std::string_view request) override;
   void Forget() override;
+  void OnAclFileLoaded(const acl::Users& users, const acl::Roles& roles) override;
+  void OnFileWritten(const config::Options* options, const acl::Users& users,
+                     const acl::Roles& roles) override;
   std::string ExportSettings() override;
   std::string Info() override;
   bool IsBehind() override;
@@ -44,6 +47,8 @@ class SharedConfig final : public Service, public SharedConfigControl {
   bool ServesEndpoint();
   // Starts the background exchanges if there is a reason.
   void Wake();
+  // Runs until the cluster has all changes of this node's files.
+  void PublishFileChanges();
   void QueueScript(std::string_view body);
   void DropFlushedScripts();
   void SendQueuedScripts();
@@ -55,6 +60,7 @@ class SharedConfig final : public Service, public SharedConfigControl {
   ConfigExchange exchange_;
   CatchUp catch_up_;
   Proposer proposer_;
+  CoalescedTask publisher_;
   bool started_ = false;
 
   // ---- scripts of EVAL ----
