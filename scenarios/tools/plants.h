@@ -231,6 +231,8 @@ inline constexpr std::array<PlantStory, kPlants.size()> kPlantStories = {{
     {"series-for-all", "scenarios/production/server_transcripts.toml", "replies_true"},
     {"forwarded-once", "scenarios/production/series.toml", "replies_true"},
     {"bus-takes-strangers", "scenarios/production/seeds.toml", "options_hold"},
+    {"bus-ignores-password", "scenarios/production/passwords.toml", "options_hold"},
+    {"file-change-ignored", "scenarios/production/passwords.toml", "options_hold"},
     {"founds-alone", "scenarios/production/seeds.toml", "options_hold"},
     {"usual-bus-port", "scenarios/production/addresses.toml", "options_hold"},
     {"unannounced-ip", "scenarios/production/addresses.toml", "options_hold"},

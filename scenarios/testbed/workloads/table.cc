@@ -19,12 +19,12 @@ ExclusiveFunction LongReads, BigValues, BigSlots, FirstAndLastSlots, Propagation
     HotStrings, ParallelApply, UndeclaredKeys, Memory, MemoryBudget, Housekeeping, Caches,
     Subscribers, Functions, Scans, Edits, DamagedFiles, Connections, MovingClients, Users,
     Certificates, Refusals, ClusterOptions, SharedState, Metering, TypedSlots, Addresses, Seeds,
-    Survival, DeadLinks, FullVoter, OrderWaits, WitnessVotes, EmptyPrimaries, LogSwitches,
-    DataTranscripts, ServerSessions, ClusterSessions, SyncWindows, SyncChanges, SyncMassLoss,
-    SyncMinimum, SyncOldNodes, SyncForced, SyncVoters, SyncExpiry, SyncCleanSlots, SyncOff,
-    SearchCluster, SearchDefinitions, SearchFailover, SearchGraph, SearchQueries, SearchLongQueries,
-    SeriesCluster, SeriesQueries, ArchiveOwners, RequestSessions, LeaseSessions, Script, Batches,
-    MovingListeners;
+    Passwords, Survival, DeadLinks, FullVoter, OrderWaits, WitnessVotes, EmptyPrimaries,
+    LogSwitches, DataTranscripts, ServerSessions, ClusterSessions, SyncWindows, SyncChanges,
+    SyncMassLoss, SyncMinimum, SyncOldNodes, SyncForced, SyncVoters, SyncExpiry, SyncCleanSlots,
+    SyncOff, SearchCluster, SearchDefinitions, SearchFailover, SearchGraph, SearchQueries,
+    SearchLongQueries, SeriesCluster, SeriesQueries, ArchiveOwners, RequestSessions, LeaseSessions,
+    Script, Batches, MovingListeners;
 
 using ConcurrentFunction = void(Stage&);
 ConcurrentFunction RunKeyspaceClient, CheckKeyspace, WatchCommits, WatchDocuments, WatchJobs,
@@ -164,6 +164,8 @@ constexpr auto kWorkloads = std::to_array<WorkloadRow>({
      .settings = "drill.rounds=2 node.threads=1..2 appendonly=yes cluster.node_timeout=1s..2s"},
     {.name = "seeds", .exclusive = Seeds, .needs = kCluster, .shards_min = 3, .replicas_min = 1, .tolerates = kNoFaults, .examines = "options_hold", .weight = 8,
      .settings = "drill.rounds=1 node.threads=1..2 cluster-secret=the-secret-of-this-scenario cluster.node_timeout=1s..2s"},
+    {.name = "passwords", .exclusive = Passwords, .needs = kCluster | kOwnEngine | kPlaintext, .shards_min = 2, .replicas_min = 1, .tolerates = kNoFaults, .examines = "options_hold", .weight = 4,
+     .settings = "drill.rounds=1 node.threads=1..2 appendonly=yes endpoint-port=6380 cluster.shards=2..3 cluster.node_timeout=1s..2s"},
     {.name = "witness", .exclusive = WitnessVotes, .needs = kCluster, .shards_min = 1, .replicas_min = 2, .tolerates = kNoFaults, .examines = "options_hold copies_equal", .varies_links = true, .weight = 10,
      .settings = "node.threads=1 appendonly=yes target-sync-replicas=0|1 cluster.node_timeout=500ms..2s"},
     {.name = "survival", .exclusive = Survival, .needs = kCluster, .shards_min = 1, .tolerates = kNoFaults, .examines = "replies_true", .varies_links = true, .weight = 4,
