@@ -351,7 +351,7 @@ State FileChanges::Delta(const RecordKey& key, uint64_t version, std::string_vie
       marks.values[MarkOf(part, change->fingerprint)] = std::nullopt;
   }
   if (marks.empty()) return {};
-  State delta = now.state.Delta(marks, version, origin);
+  State delta = now.state.Delta(marks, version, origin, /*tombstones_max=*/SIZE_MAX);
   if (const std::optional<Record> record = Changed(key, now)) {
     delta.table(key.kind).records[key.name] = {
         .version = version, .origin = std::string(origin), .value = record->value};
