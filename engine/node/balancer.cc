@@ -141,7 +141,7 @@ void Balancer::Rest(const ExecutorState& state, Instant until) {
 void Balancer::FavorBatches(const ExecutorState& state) {
   const config::Options& options = state.options();
   if (meter_ == nullptr || options.io_threads_always_active) return;
-  meter_->FavorBatches();
+  if (options.target_sync_replicas == 0) meter_->FavorBatches();
 }
 
 void Balancer::Measure(Lane& lane, Instant now) {

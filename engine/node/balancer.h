@@ -59,8 +59,8 @@ class Balancer {
 
   void NoteArrival(uint32_t executor) { lanes_[executor].took_at = lanes_[executor].sampled_at; }
 
-  // Asks for larger batches of requests, as env::MeteredExecutor::FavorBatches does. Not where latency comes first. The
-  // acknowledgements of synchronous replicas wait too, and so cover more writes.
+  // Asks for larger batches of requests, as env::MeteredExecutor::FavorBatches does. Not where latency comes first, and not under
+  // synchronous replication, whose acknowledgements would wait too.
   void FavorBatches(const ExecutorState& state);
 
   // Returns where a replica's connection belongs. Replies wait for its feed, so that stays on executor 0 while clients gather there and

@@ -75,10 +75,12 @@ bool Connection::ServeRest(WorkArea& area, bool alive) {
   return alive;
 }
 
-// A request of an endpoint's client usually parks. It then needs a fiber of its own anyway.
+// A request of an endpoint's client, or one that waits for a commit, usually parks. It then needs a
+// fiber of its own anyway.
 bool Connection::SuitsBatches() const {
   return !was_long_ && CanGiveUpFiber() && client_.extension == nullptr &&
-         !session().endpoint.forwarded && session().replica == nullptr;
+         !session().endpoint.forwarded && session().replica == nullptr &&
+         !state().waits_for_commits() && !AsksForCommits();
 }
 
 bool Connection::MayJoinBatch() const {
