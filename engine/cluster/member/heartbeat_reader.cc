@@ -249,7 +249,13 @@ void HeartbeatReader::LearnClaim(const Arrival& arrival, const Heartbeat& beat) 
   }
   if (LeadsLaterTerm(*context_.view, known, claim))
     reactions_.Apply(context_.detector->OnLaterTerm(known, arrival.now), arrival.now);
-  reactions_.Apply(context_.view->claims().ApplyClaim(claim, arrival.now), arrival.now);
+  const bool is_member_in_gap = context_.self().is_primary() &&
+                                known.shard == context_.self().shard &&
+                                arrival.now >= context_.election->WritableUntil();
+  const TopologyEffects effects = context_.view->claims().ApplyClaim(claim, arrival.now);
+  if (is_member_in_gap && known.shard != context_.self().shard)
+    context_.election->OnMemberLeftInGap(arrival.now);
+  reactions_.Apply(effects, arrival.now);
   if (norn_level > 0) {
     for (const LaterClaim& later : context_.view->claims().LaterClaims(claim)) {
       speaker_.AnswerNorn(arrival.link, header.sender, EncodeNornNews(later));

@@ -54,6 +54,22 @@ TEST(Member, AReplicaWithoutItsPrimarysStreamStaysInItsReign) {
   EXPECT_EQ(room.Of(4).recovery().Position().reign, room.Of(1).recovery().Position().reign);
 }
 
+// The primary cannot tell whether that replica has led meanwhile, and passed the shard on.
+TEST(Member, APrimaryNeedsAQuorumAfterItsLastReplicaHasLeftDuringAGap) {
+  MemberRoom room(6);
+  ASSERT_NO_FATAL_FAILURE(room.Form(3));
+  for (int node = 1; node <= 6; ++node) room.PlaceOf(node).cut = true;
+  room.Run(3000);
+  room.Of(4).Replicate(Node(2), room.now());
+  room.PlaceOf(1).cut = room.PlaceOf(4).cut = false;
+  room.Run(2000);
+  ASSERT_EQ(room.Of(1).view().MembersOf(room.Of(1).view().self().shard).size(), 1U);
+  EXPECT_LE(room.Of(1).Fence().until, room.now());
+
+  for (int node = 1; node <= 6; ++node) room.PlaceOf(node).cut = false;
+  EXPECT_TRUE(room.RunUntil(8000, [&] { return room.CanWrite(1); }));
+}
+
 // Not at its next step: clients would be refused until then.
 TEST(Member, ANewPrimaryAsksForItsLeaseWithItsFirstSlot) {
   MemberRoom room(4);

@@ -218,7 +218,9 @@ void ClaimResolver::ApplyShard(ClusterNode& sender, const Claim& claim, Topology
   if (claim.shard) {
     shard = *claim.shard;
   } else if (const ClusterNode* primary = view_.Find(sender.primary)) {
-    shard = primary->shard;
+    // A node that has told no shard has its own id for one (Topology::Add). A norn sender tells its shard later.
+    const bool is_untold = primary->shard.view() == primary->id.view();
+    if (!is_untold || claim.description.norn_level == 0) shard = primary->shard;
   }
   if (shard.empty() || shard == sender.shard) return;
   view_.SetShard(sender, shard);

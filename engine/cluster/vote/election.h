@@ -105,6 +105,8 @@ class Election {
   bool proposes_voters() const { return change_.proposes(); }
   // The view has unlisted that node, which was a member of `shard`.
   ElectionActions OnForgotten(const NodeId& id, const ClusterShardId& shard, Instant now);
+  // L4 of lease.h: a member has left this primary's shard while the primary had no lease.
+  void OnMemberLeftInGap(Instant now) { lease_.OnMemberForgotten(now); }
   // This primary has no quorum, so TAKEOVER is its way out.
   bool LacksQuorum(Instant now) const;
   // Requires: this node follows a known primary, or LacksQuorum.

@@ -27,7 +27,8 @@
 //       A replica of another shard counts as a member until it has that shard's data.
 //       Only a lease that voters lent goes on like that, and without a gap: somebody else may have led in it.
 //       Not after a member was forgotten, until a quorum has granted a later request: it has then heard of that, and no longer
-//       elects that member. After a TAKEOVER that no quorum has confirmed, a gap does not matter: the operator has accepted it.
+//       elects that member. Likewise after a member has left the shard during a gap, in which it may have led.
+//       After a TAKEOVER that no quorum has confirmed, a gap does not matter: the operator has accepted it.
 //   L5  A lease that was held when another voter table was taken over goes on to its end (W6 of voter_change.h), or until L3
 //       ends it: the link to any voter is lost.
 //   L6  A node without which the voter table has no majority needs no grant but its own: nobody is elected, and no other table agreed
