@@ -190,18 +190,21 @@ def fill(server, keys, slots, size):
 
 
 def shown(server):
-    """What a client sees that asks for no key by its name."""
+    """What a client sees that asks for no key by its name. A replica may begin to load a full sync at any moment."""
     with server.wire() as wire:
+        def run(*words):
+            return wait_for(lambda: [reply for reply in [wire.run(*words)] if not str(reply).startswith("LOADING")], "the load ends")[0]
+
         cursor, scanned = b"0", set()
         while True:
-            cursor, keys = wire.run("SCAN", cursor, "COUNT", "1000")
+            cursor, keys = run("SCAN", cursor, "COUNT", "1000")
             scanned.update(keys)
             if cursor == b"0":
                 break
-        random = {wire.run("RANDOMKEY") for _ in range(20)}
+        random = {run("RANDOMKEY") for _ in range(20)}
         keyspace = wire.run("INFO", "keyspace").decode().split("\r\n")[1]
-        listed = set(wire.run("KEYS", "*"))
-        return {"dbsize": wire.run("DBSIZE"), "scan": len(scanned), "keys": len(listed),
+        listed = set(run("KEYS", "*"))
+        return {"dbsize": run("DBSIZE"), "scan": len(scanned), "keys": len(listed),
                 # One may have come since the scan.
                 "random": random <= scanned | listed | {None}, "info": keyspace.split(",avg_ttl")[0]}
 
