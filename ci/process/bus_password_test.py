@@ -70,6 +70,17 @@ class BusPassword(ClusterCase):
             self.assertRaises(BlockingIOError, own_bus.accept)
         self.assertIn("NOSECRET", str(first.ask("NODEAUTH", "HELLO", "query", "a" * 40, me(first).id, "0" * 32)))
 
+    def test_a_withdrawn_password_that_an_option_still_holds_admits_no_new_node(self) -> None:
+        first, second = self.form(self.locked(PASSWORD), self.locked(PASSWORD))
+        self.await_state([first, second], "required")
+        for server in (first, second):
+            self.assertEqual(server.ask("ACL", "SETUSER", "default", "resetpass", ">other"), "OK")
+            unlock(server, "other")
+        self.await_state([first, second], "partial")
+        self.assert_stays_out(first, self.locked(PASSWORD), "its password differs")
+        self.assert_stays_out(second, self.node(), "it does not log in with a password")
+        self.await_ok([first, second])
+
     def test_a_member_that_restarts_without_the_password_is_refused(self) -> None:
         first, second = self.form(self.locked(PASSWORD), self.locked(PASSWORD))
         self.await_state([first, second], "required")

@@ -31,14 +31,18 @@ bool IsDefaultPassword(const acl::Users& users, const std::string& password) {
   return !password.empty() && acl::Find(users, acl::kDefaultUser)->Accepts(password);
 }
 
-// An option may still hold a password that its user has lost. Such a primaryauth counts only where the bus has no other guard.
+// An option may still hold a password that its user has lost, as after a change at an endpoint.
+bool IsPrimaryAuthWithdrawn(const config::Options& options, const acl::Users& users) {
+  const acl::UserRef user =
+      acl::Find(users, options.primaryuser.empty() ? acl::kDefaultUser : options.primaryuser);
+  return !options.primaryauth.empty() && user != nullptr && user->on() &&
+         !user->Accepts(options.primaryauth);
+}
+
 std::vector<std::string> CurrentBusKeys(const config::Options& options, const acl::Users& users) {
   std::vector<std::string> keys;
   if (IsDefaultPassword(users, options.requirepass)) keys.push_back(BusKeyOf(options.requirepass));
-  if (options.primaryauth.empty()) return keys;
-  const acl::UserRef user =
-      acl::Find(users, options.primaryuser.empty() ? acl::kDefaultUser : options.primaryuser);
-  if (!keys.empty() && user != nullptr && !user->Accepts(options.primaryauth)) return keys;
+  if (options.primaryauth.empty() || IsPrimaryAuthWithdrawn(options, users)) return keys;
   if (keys.empty() || options.primaryauth != options.requirepass)
     keys.push_back(BusKeyOf(options.primaryauth));
   return keys;
@@ -90,7 +94,9 @@ void BusPasswords::Save() {
 }
 
 bool BusPasswords::CanGuard() const {
-  return !IsOpenToAll(*state_.users) && !CurrentBusKeys(state_.options(), *state_.users).empty();
+  const acl::Users& users = *state_.users;
+  return !IsOpenToAll(users) && (!CurrentBusKeys(state_.options(), users).empty() ||
+                                 IsPrimaryAuthWithdrawn(state_.options(), users));
 }
 
 void BusPasswords::ChooseKeys(PasswordRules& next) const {
@@ -108,6 +114,12 @@ void BusPasswords::ChooseKeys(PasswordRules& next) const {
                std::ranges::count(rules_.previous, key) >
            0;
   });
+  // Without another key, the members still need this one. It admits no new node.
+  if (next.current.empty() && IsPrimaryAuthWithdrawn(options, *state_.users)) {
+    const std::string key = BusKeyOf(options.primaryauth);
+    std::erase(next.retired, key);
+    next.retired.insert(next.retired.begin(), key);
+  }
   if (next.retired.size() > kRetiredKeysMax) next.retired.resize(kRetiredKeysMax);
 }
 
@@ -116,7 +128,7 @@ bool BusPasswords::Update(Duty duty, bool has_secret, const cluster::Topology& v
   const config::Options& options = state_.options();
   PasswordRules next;
   if (duty != Duty::kNone) ChooseKeys(next);
-  const bool guards = !next.current.empty() && !IsOpenToAll(*state_.users);
+  const bool guards = duty != Duty::kNone && CanGuard();
   next.is_required = guards && duty == Duty::kRequired;
   if (NORN_PLANTED("bus-ignores-password")) next.is_required = false;
   next.has_old_members = guards && HasOldMembers(view);

@@ -105,14 +105,15 @@ void ClusterLogins::NoteRefused(std::string_view address, std::string_view why) 
 
 std::string ClusterLogins::Info(size_t links_to_renew) const {
   const PasswordRules& passwords = passwords_.rules();
-  if (!has_secret() && passwords.current.empty() && refused_ == 0) return "";
+  const bool has_password = !passwords.current.empty() || passwords.is_required;
+  if (!has_secret() && !has_password && refused_ == 0) return "";
   std::string info =
       fmt::format("cluster_secret:{}\r\ncluster_links_to_renew:{}\r\ncluster_links_refused:{}\r\n",
                   keys_.required ? "required"
                   : has_secret() ? "optional"
                                  : "none",
                   links_to_renew, refused_);
-  if (!passwords.current.empty()) {
+  if (has_password) {
     const bool has_exceptions = !passwords.unproven.empty();
     info += fmt::format("cluster_password:{}\r\n", !passwords.is_required ? "optional"
                                                    : has_exceptions       ? "partial"
