@@ -20,7 +20,7 @@ struct CoverRow {
 };
 
 // clang-format off
-inline constexpr std::array<CoverRow, 73> kCovers = {{
+inline constexpr std::array<CoverRow, 86> kCovers = {{
     {"vote_not_ready", "a voter denies because it started a moment ago"},
     {"vote_old_ballot", "a voter denies a ballot that it promised to somebody, or a smaller one"},
     {"vote_stale_config", "a voter denies and tells of the shard's later primary (B11)"},
@@ -94,6 +94,19 @@ inline constexpr std::array<CoverRow, 73> kCovers = {{
     {"aof_sync_failed", "a sync of the append-only log fails, and what it was to save is written again"},
     {"aof_file_given_up", "a failing file of the append-only log is given up for a new base"},
     {"acknowledged_before_applied", "a delayed replica acknowledges writes that it has only received"},
+    {"files_set_aside", "data that may be the only copy of some writes is set aside"},
+    {"unclean_recovery", "no member has proof of all writes, so the furthest one takes over (Y8)"},
+    {"bus_key_retired", "a node still knows a replaced password, for members that have not changed it"},
+    {"endpoint_repeats_read", "an endpoint repeats a command whose link was lost"},
+    {"endpoint_outcome_unknown", "an endpoint cannot tell its client whether a command has run"},
+    {"endpoint_refuses_later_write", "an endpoint refuses a write that follows a failed one in its pipeline"},
+    {"endpoint_read_unconfirmed", "a replica cannot confirm that a read is committed, so it goes to the primary"},
+    {"controller_resigns", "a node stops being the controller"},
+    {"controller_step_fails", "a node or the provider refuses a step of the controller"},
+    {"controller_forgets", "the controller has a failed node forgotten"},
+    {"archive_continues", "an archived history continues another one"},
+    {"archive_ahead", "the archive has writes that its new writer lacks"},
+    {"archive_retries", "a request to the archive's store fails, and is repeated"},
 }};
 // clang-format on
 

@@ -6,6 +6,7 @@
 #include <vector>
 
 #include "engine/acl/users.h"
+#include "engine/base/cover.h"
 #include "engine/base/plant.h"
 #include "engine/base/sha256.h"
 #include "engine/base/status.h"
@@ -139,6 +140,7 @@ bool BusPasswords::Update(Duty duty, bool has_secret, const cluster::Topology& v
     all_have_logged_in |= guards && next.unproven.empty();
     if (next.unproven.empty()) next.retired.clear();
   }
+  if (!next.retired.empty()) NORN_COVER("bus_key_retired");
   next.is_being_introduced = guards && !all_have_logged_in;
   if (!guards && !has_secret && options.protected_mode && !options.tls_cluster)
     next.known_hosts = HostsOfOtherMembers(view);

@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "engine/base/cover.h"
 #include "engine/base/plant.h"
 #include "engine/cluster/names/redirect.h"
 
@@ -261,6 +262,7 @@ void Forwarder::RunApart(std::span<Job> jobs) {
 // A replica that has lost its link never learns that its last writes were committed. Its primary knows.
 void Forwarder::ReturnUnconfirmedRead(Job& job) {
   if (job.exchange.state != State::kAnswered || job.exchange.reply != kUncommitted) return;
+  NORN_COVER("endpoint_read_unconfirmed");
   job.outcome.reset();
   job.exchange.Return({.why = Why::kLater});
 }
@@ -321,6 +323,7 @@ void Forwarder::RefuseWrites(std::span<Job> jobs) {
     const bool has_not_run =
         job.exchange.state == State::kIdle || job.exchange.state == State::kReturned;
     if (job.outcome || !job.ordered || job.repeatable || !has_not_run) continue;
+    NORN_COVER("endpoint_refuses_later_write");
     job.exchange.Return({.why = Why::kRefused, .error = std::string(client_->halt())});
     GiveUp(job, *job.exchange.returned);
   }
@@ -346,10 +349,12 @@ bool Forwarder::AfterLoss(Job& job, Tries& tries) {
   bool repeats = job.repeatable && !overtaken;  // K1, K2
   if (NORN_PLANTED("endpoint-repeats-unknown")) repeats = true;
   if (repeats && ++tries.losses <= kLossesMax && !client_->gone() && Now() < deadline_) {
+    NORN_COVER("endpoint_repeats_read");
     if (job.options.at_replica) job.to.kind = Target::Kind::kPrimary;
     Place(job);
     return true;
   }
+  NORN_COVER("endpoint_outcome_unknown");
   job.exchange.reply = kLostWithLink;
   job.outcome = Call::Outcome::kUnknown;
   CountError(job);

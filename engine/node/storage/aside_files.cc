@@ -7,6 +7,7 @@
 #include <string_view>
 #include <utility>
 
+#include "engine/base/cover.h"
 #include "engine/base/number.h"
 #include "engine/exec/admit/routing.h"
 #include "engine/exec/partition/lock_set.h"
@@ -134,6 +135,7 @@ std::vector<AsideFiles::Entry> AsideFiles::List() {
 
 absl::StatusOr<std::string> AsideFiles::AfterAdding(absl::StatusOr<std::string> path) {
   if (!path.ok()) return path;
+  NORN_COVER("files_set_aside");
   env::Disk& disk = context_.disk();
   std::vector<Entry> entries = List();
   for (Entry& entry : entries) {

@@ -6,6 +6,7 @@
 #include <memory>
 #include <utility>
 
+#include "engine/base/cover.h"
 #include "engine/fiber/spawn.h"
 #include "net/backup/archive/sealed_store.h"
 
@@ -84,6 +85,7 @@ std::optional<int64_t> LogWriter::StoreRecord(LiveHistory& history) {
   if (!Insist(history, put)) return std::nullopt;
   tracker_.OnStored();
   if (!links->lost.empty()) {
+    NORN_COVER("archive_ahead");
     tracker_.log().Warning(
         "The archive has writes that this node lacks, in history {}. See norn-server --list.",
         links->lost);
@@ -93,6 +95,7 @@ std::optional<int64_t> LogWriter::StoreRecord(LiveHistory& history) {
     tracker_.log().Notice("Archiving as history {}, which begins with a base: {}", name.id, reason);
     return 0;
   }
+  NORN_COVER("archive_continues");
   tracker_.log().Notice("Archiving as history {}, which continues {} at offset {}", name.id,
                         name.parent, name.fork);
   return links->parent_unix_ms;
@@ -177,6 +180,7 @@ bool LogWriter::Insist(const LiveHistory& history, StoreWorker::Job job) {
       tracker_.log().Notice("The archive takes uploads again");
     }
     if (status.ok()) return !history.ended;
+    NORN_COVER("archive_retries");
     tracker_.NoteError(status);
     for (const Instant until = tracker_.Now() + pause; tracker_.Now() < until;) {
       tracker_.AwaitChange();

@@ -7,6 +7,7 @@
 #include <utility>
 #include <vector>
 
+#include "engine/base/cover.h"
 #include "engine/base/one_line.h"
 #include "engine/base/status.h"
 #include "engine/elastic/planner.h"
@@ -78,6 +79,7 @@ bool Controller::MayAct() const {
 void Controller::Resign() {
   active_ = false;
   if (standing_.controller_id.empty()) return;
+  NORN_COVER("controller_resigns");
   standing_.controller_id.clear();
   timers_ = {};
   logged_reason_.clear();
@@ -255,6 +257,7 @@ void Controller::Forget(const planning::Plan::Forget& forget) {
   const cluster::ClusterNode* const node = context_.Find(forget.node);
   if (node == nullptr || node->health != cluster::Health::kFailed || node->owns_slots()) return;
   if (!MayAct() || context_.options().elastic_paused) return;
+  NORN_COVER("controller_forgets");
   const std::string error =
       GiveOrder(context_.cluster, ClusterOrder::kForget,
                 std::array<std::string_view, 3>{"CLUSTER", "FORGET", forget.node});
@@ -270,6 +273,7 @@ void Controller::NoteDone(const std::string& text) {
 
 // Most refusals come from a node with a stale view, and the next round fixes them.
 void Controller::NoteFailed(const std::string& text, std::string_view why) {
+  NORN_COVER("controller_step_fails");
   ++standing_.steps_failed;
   standing_.reason = fmt::format("{} (failed: {})", text, why);
   if (failure_pace_.Due(why, context_.Now())) {
