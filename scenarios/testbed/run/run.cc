@@ -199,7 +199,7 @@ void Run::PlayPhases() {
     RunUntil([this] { return !outage_.out(); }, stop_at_);
   result_.outages_unended = outage_.out() && !controlled ? 1 : 0;
   // Outside a cluster the final checks stop nodes themselves.
-  if (drawn_.shards == 0) outage_due_at_ = Instant::Never();
+  if (drawn_.shards == 0) EndOutageMeter();
   if (!RunPhase(&Workload::Stop)) return;
   if (heals() && !controlled) {
     faults_->Heal();

@@ -72,6 +72,8 @@ class Run final : private Onlooker {
   Instant stop_at() const { return stop_at_; }
   void EndEarly() { ended_early_ = true; }
   bool ended_early() const { return ended_early_; }
+  // What follows does not count towards the run's longest outage.
+  void EndOutageMeter() { outage_due_at_ = Instant::Never(); }
   bool heals() const { return scenario_.ending.kind != Ending::kSlo; }
   // Never() before the phase Drain.
   Instant healed_at() const { return healed_at_; }

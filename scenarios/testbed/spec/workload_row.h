@@ -31,9 +31,8 @@ inline constexpr Needs kSentinel = 1U << 4;
 inline constexpr Needs kPlaintext = 1U << 5;   // it connects often, or to a server without TLS
 inline constexpr Needs kFixedNodes = 1U << 6;  // no controller adds or removes nodes
 inline constexpr Needs kOwnEngine = 1U << 7;
-inline constexpr Needs kKeyMove = 1U << 8;  // a step moves a slot key by key
-inline constexpr Needs kRichRun =
-    1U << 9;  // it is expensive, or expects latencies below a millisecond
+inline constexpr Needs kKeyMove = 1U << 8;     // a step moves a slot key by key
+inline constexpr Needs kLowLatency = 1U << 9;  // below a millisecond
 }  // namespace needs
 
 struct WorkloadRow {

@@ -229,11 +229,11 @@ constexpr auto kWorkloads = std::to_array<WorkloadRow>({
     // Concurrent.
     {.name = "keyspace", .concurrent = RunKeyspaceClient, .final_check = CheckKeyspace, .weight = 16, .settings = "cluster-databases=8"},
     {.name = "commits", .concurrent = WatchCommits, .needs = kSynchronous, .weight = 8, .settings = "cluster-databases=|8"},
-    {.name = "documents", .concurrent = WatchDocuments, .needs = kRichRun, .weight = 2},
-    {.name = "jobs", .concurrent = WatchJobs, .needs = kRichRun | kOwnEngine, .weight = 2},
+    {.name = "documents", .concurrent = WatchDocuments, .needs = kLowLatency, .weight = 2},
+    {.name = "jobs", .concurrent = WatchJobs, .needs = kLowLatency | kOwnEngine, .weight = 2},
     {.name = "status", .concurrent = WatchStatus, .needs = kCluster | kFixedNodes | kPlaintext, .weight = 3, .settings = "metrics-port=9121"},
-    {.name = "backups", .concurrent = WatchBackups, .final_check = CheckFinalBackup, .needs = kRichRun | kCluster | kPlaintext, .weight = 2},
-    {.name = "prometheus", .concurrent = WatchPrometheus, .needs = kRichRun | kOwnEngine | kFixedNodes | kPlaintext, .weight = 2, .settings = "metrics-port=9121"},
+    {.name = "backups", .concurrent = WatchBackups, .final_check = CheckFinalBackup, .needs = kLowLatency | kCluster | kPlaintext, .weight = 2},
+    {.name = "prometheus", .concurrent = WatchPrometheus, .needs = kLowLatency | kOwnEngine | kFixedNodes | kPlaintext, .weight = 2, .settings = "metrics-port=9121"},
     {.name = "endpoints", .concurrent = WatchEndpoints, .needs = kEndpoints | kPlaintext, .weight = 8},
     {.name = "pipelines", .concurrent = WatchPipelines, .needs = kEndpoints, .weight = 6},
     {.name = "rights", .concurrent = WatchRights, .needs = kEndpoints | kPlaintext | kFixedNodes, .weight = 2},
@@ -241,11 +241,12 @@ constexpr auto kWorkloads = std::to_array<WorkloadRow>({
     {.name = "sentinels", .concurrent = WatchSentinels, .needs = kSentinel, .weight = 40},
     {.name = "replies", .concurrent = WatchReplies, .needs = kEndpoints | kPlaintext, .weight = 6, .settings = "cluster-databases=8"},
     {.name = "shared", .concurrent = WatchSharedConfig, .needs = kEndpoints | kPlaintext, .weight = 4},
-    {.name = "restore", .concurrent = WatchRestore, .needs = kRichRun | kCluster | kFixedNodes | kPlaintext, .weight = 1},
+    {.name = "restore", .concurrent = WatchRestore, .needs = kLowLatency | kCluster | kFixedNodes | kPlaintext, .weight = 1},
     {.name = "initial", .concurrent = [](Stage&) {}, .final_check = CheckInitialData, .needs = kCluster | kPlaintext, .weight = 6},
+    {.name = "restart", .concurrent = [](Stage&) {}, .needs = kFixedNodes},  // concurrent/final_restart.h
     {.name = "guarantees", .concurrent = [](Stage&) {}, .needs = kCluster},  // spec/exact_run.h
     {.name = "moving", .concurrent = WatchMovingSlots, .needs = kEndpoints | kKeyMove, .weight = 40},
-    {.name = "archive", .concurrent = WatchArchive, .final_check = CheckFinalArchive, .needs = kRichRun | kCluster | kOwnEngine | kPlaintext, .weight = 2, .settings = "archive-url=s3://bucket archive-interval=200 archive-mark-interval=700 archive-keep=3 archive-buffer=||16kb s3-endpoint=http://10.9.0.1:9000 s3-token-service=http://10.9.0.1:9000 s3-role=archiver s3-web-identity-file=nodes.conf"},
+    {.name = "archive", .concurrent = WatchArchive, .final_check = CheckFinalArchive, .needs = kLowLatency | kCluster | kOwnEngine | kPlaintext, .weight = 2, .settings = "archive-url=s3://bucket archive-interval=200 archive-mark-interval=700 archive-keep=3 archive-buffer=||16kb s3-endpoint=http://10.9.0.1:9000 s3-token-service=http://10.9.0.1:9000 s3-role=archiver s3-web-identity-file=nodes.conf"},
 });
 // clang-format on
 

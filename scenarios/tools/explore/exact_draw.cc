@@ -8,13 +8,10 @@
 #include <vector>
 
 #include "engine/base/prng.h"
-#include "scenarios/testbed/nodes/server.h"
 #include "scenarios/testbed/operations/steps/orders.h"
 #include "scenarios/testbed/operations/steps/stage.h"
-#include "scenarios/testbed/spec/drill_rows.h"
 #include "scenarios/testbed/spec/exact_run.h"
 #include "scenarios/testbed/spec/steps.h"
-#include "scenarios/tools/explore/scenario_draw.h"
 #include "scenarios/tools/explore/settings.h"
 
 namespace norn::scenarios {
@@ -67,18 +64,10 @@ constexpr auto kGuarantees = std::to_array<Guarantee>({
 
 class ExactDrawer {
  public:
-  ExactDrawer(uint64_t seed, std::string_view release) : prng_(seed ^ 0x6578616374ULL) {
-    scenario_.name = fmt::format("explored_{}", seed);
-    scenario_.description = "drawn by norn-sim explore";
-    scenario_.seed = static_cast<int64_t>(seed);
-    scenario_.judges_all = true;
-    scenario_.drill.events_max = kExploredEventsMax;
-    scenario_.drill.watchers = {std::string(kExactWatcher)};
-    if (!release.empty())
-      SetOption(std::string(kReleaseOption), std::string(release), &scenario_.node.options);
-  }
+  ExactDrawer(Prng& prng, Scenario& scenario) : prng_(prng), scenario_(scenario) {}
 
-  Scenario Draw() {
+  void Draw() {
+    scenario_.drill.watchers = {std::string(kExactWatcher)};
     for (const std::string_view settings : {kExactDefaults, kExactDeployments, kExactDurability})
       ApplySettings(settings, prng_, &scenario_);
     const Guarantee* guarantee = DrawGuarantee();
@@ -89,8 +78,6 @@ class ExactDrawer {
       // What one kind of step leaves behind may break the next kind.
       if (prng_.OneIn(3)) guarantee = DrawGuarantee();
     }
-    CompleteScript(&scenario_);
-    return scenario_;
   }
 
  private:
@@ -138,14 +125,12 @@ class ExactDrawer {
     return Duration::Millis(prng_.OneIn(3) ? prng_.Between(1, 500) : prng_.Between(1000, 2000));
   }
 
-  Prng prng_;
-  Scenario scenario_;
+  Prng& prng_;
+  Scenario& scenario_;
 };
 
 }  // namespace
 
-Scenario DrawExactRun(uint64_t seed, std::string_view release) {
-  return ExactDrawer(seed, release).Draw();
-}
+void DrawExactRun(Prng& prng, Scenario* scenario) { ExactDrawer(prng, *scenario).Draw(); }
 
 }  // namespace norn::scenarios

@@ -26,6 +26,7 @@
 #include "scenarios/testbed/spec/scenario_file.h"
 #include "scenarios/testbed/spec/steps.h"
 #include "scenarios/tools/exhaustive/fault_sequence.h"
+#include "scenarios/tools/explore/coverage.h"
 #include "scenarios/tools/explore/diagnosis.h"
 #include "scenarios/tools/explore/explore_command.h"
 #include "scenarios/tools/explore/findings.h"
@@ -53,10 +54,16 @@ class Explorer {
         ++left_out_;
       }
       if (!IsWanted(seed)) return std::nullopt;
-      const uint64_t drawn = seed++;
-      return Job{DrawScenario(drawn, command_.release), WorkerWords(drawn)};
+      DrawnScenario drawn = DrawScenario(seed, command_.release);
+      return Job{.story = std::move(drawn.scenario),
+                 .worker_words = WorkerWords(seed++),
+                 .features = std::move(drawn.features)};
     };
-    return Play(next, [this](const Job&, StoryOutcome&) { TellProgress(); });
+    return Play(next, [this](const Job& job, StoryOutcome& outcome) {
+      coverage_.AddPairs(job.features, job.story);
+      coverage_.AddMarks(outcome.marks);
+      TellProgress();
+    });
   }
 
   std::string Sweep() {
@@ -85,6 +92,7 @@ class Explorer {
                  with_later_option_);
     }
     if (unplayed_ > 0) fmt::print("{} runs of the sweep left out\n", unplayed_);
+    if (!command_.sweeps) fmt::print("{}", coverage_.Report());
     std::string idle;
     for (const auto& [verb, count] : idle_steps_) {
       idle += fmt::format(" {}={}/{}", verb, count, steps_.at(verb));
@@ -104,6 +112,7 @@ class Explorer {
     Scenario story;
     std::vector<std::string> worker_words;
     size_t number = 0;  // in the caller's list
+    std::vector<std::string_view> features = {};
   };
   struct Worker {
     bool running() const { return process.running(); }
@@ -330,6 +339,7 @@ class Explorer {
   uint64_t left_out_ = 0;
   uint64_t with_later_option_ = 0;
   uint64_t unplayed_ = 0;  // of a sweep
+  Coverage coverage_;
   Counts excuses_;
   Counts steps_;
   Counts idle_steps_;
@@ -350,7 +360,7 @@ StoryOutcome PlayOneStory(const Scenario& story) {
 
 // The first scenario that the options choose. Of a sweep it has a fault only if they name a step.
 Scenario FirstStory(const ExploreCommand& command) {
-  if (!command.sweeps) return DrawScenario(command.first_seed, command.release);
+  if (!command.sweeps) return DrawScenario(command.first_seed, command.release).scenario;
   const SweepChoice& sweep = command.sweep;
   const SweepCase first = sweep.Cases(command.first_seed).front();
   const SweepRun run = sweep.step == 0 ? first.clean : sweep.RunsOf(first, sweep.step).front();

@@ -152,7 +152,6 @@ std::span<const FaultPattern> PatternsOf(PatternGroup group) {
     case PatternGroup::kFirewall:
       return kFirewallPatterns;
     case PatternGroup::kFailover:
-    case PatternGroup::kBlind:
       break;
   }
   return kFaultPatterns;
@@ -294,22 +293,6 @@ class PatternDrawer {
 };
 
 }  // namespace
-
-PatternGroup PatternGroupOf(uint64_t seed) {
-  if (seed % 16 == 4 || seed % 16 == 13) return PatternGroup::kBlind;
-  switch (seed % 32) {
-    case 6:
-      return PatternGroup::kFirewall;
-    case 14:
-      return PatternGroup::kCrashLoop;
-    case 22:
-      return PatternGroup::kCache;
-    case 30:
-      return PatternGroup::kForcedRecovery;
-    default:
-      return PatternGroup::kFailover;
-  }
-}
 
 std::vector<ScriptStep> DrawFaultPattern(const PatternContext& context, Duration start,
                                          Prng& prng) {

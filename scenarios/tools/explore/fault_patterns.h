@@ -15,11 +15,7 @@ enum class PatternGroup : uint8_t {
   kForcedRecovery,  // the lost nodes return after TAKEOVER and FORGET
   kCache,           // only empty members answer. Needs asynchronous replication
   kFirewall,        // a primary that lives seems dead. Needs a lease that outlasts an election
-  kBlind,           // no pattern, but a sequence of blind_draw.h. Needs one shard of three nodes
 };
-
-// Returns the group of a seed that draws patterns for this release.
-PatternGroup PatternGroupOf(uint64_t seed);
 
 struct PatternContext {
   PatternGroup group = PatternGroup::kFailover;

@@ -28,7 +28,12 @@ std::vector<std::string> ShapesOf(const Scenario& scenario) {
 }  // namespace
 
 StoryOutcome StoryOutcome::Of(const RunResult& result) {
-  return {.check = result.failed_check, .message = result.message, .counts = result.script};
+  StoryOutcome outcome{
+      .check = result.failed_check, .message = result.message, .counts = result.script};
+  for (size_t row = 0; row < kCovers.size(); ++row) {
+    if (result.covers[row] > 0) outcome.marks.emplace_back(kCovers[row].id);
+  }
+  return outcome;
 }
 
 std::string StoryOutcome::Encode() const {
@@ -37,14 +42,14 @@ std::string StoryOutcome::Encode() const {
     for (const auto& [name, count] : counts.*line) text += fmt::format("{} {} ", name, count);
     text += "\n";
   }
-  return fmt::format("{}{}\n{}\f{}", text, fmt::join(counts.protocol_steps, "\t"), message,
-                     diagnosis);
+  return fmt::format("{}{}\n{}\n{}\f{}", text, fmt::join(counts.protocol_steps, "\t"),
+                     fmt::join(marks, " "), message, diagnosis);
 }
 
 StoryOutcome StoryOutcome::Decode(std::string_view text) {
   std::vector<std::string> parts =
-      absl::StrSplit(std::string(text), absl::MaxSplits('\n', kCountLines.size() + 2));
-  parts.resize(kCountLines.size() + 3);
+      absl::StrSplit(std::string(text), absl::MaxSplits('\n', kCountLines.size() + 3));
+  parts.resize(kCountLines.size() + 4);
   const size_t message_end = parts.back().rfind('\f');
   StoryOutcome outcome{.check = parts.front(),
                        .message = parts.back().substr(0, message_end),
@@ -57,6 +62,7 @@ StoryOutcome StoryOutcome::Decode(std::string_view text) {
   }
   outcome.counts.protocol_steps =
       absl::StrSplit(parts[kCountLines.size() + 1], '\t', absl::SkipEmpty());
+  outcome.marks = absl::StrSplit(parts[kCountLines.size() + 2], ' ', absl::SkipEmpty());
   return outcome;
 }
 

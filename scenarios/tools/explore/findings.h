@@ -14,7 +14,8 @@ struct StoryOutcome {
   std::string check;  // "": it passed
   std::string message;
   ScriptCounts counts = {};
-  std::string diagnosis = {};  // diagnosis.h
+  std::string diagnosis = {};           // diagnosis.h
+  std::vector<std::string> marks = {};  // those of cover.h that it has reached
 
   static StoryOutcome Of(const RunResult& result);
   std::string Encode() const;

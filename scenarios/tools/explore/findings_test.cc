@@ -12,7 +12,8 @@ StoryOutcome LostWrite() {
                      .steps = {{"kill", 3}, {"send", 2}},
                      .idle_steps = {{"send", 1}},
                      .figures = {},
-                     .protocol_steps = {"node0 sends psync", "node1 changes nodes.conf"}}};
+                     .protocol_steps = {"node0 sends psync", "node1 changes nodes.conf"}},
+          .marks = {"vote_not_ready", "aof_cut_torn"}};
 }
 
 TEST(StoryOutcome, TravelsAsText) {

@@ -70,6 +70,17 @@ void SetOption(std::string name, std::string value, std::vector<OptionChoice>* o
   std::ranges::sort(*options, {}, &OptionChoice::name);
 }
 
+std::string OptionOf(const Scenario& scenario, std::string_view name) {
+  const auto option = std::ranges::find(scenario.node.options, name, &OptionChoice::name);
+  return option == scenario.node.options.end() ? "" : option->values[0];
+}
+
+Duration DrawSpan(Prng& prng, Duration least, Duration most) {
+  Duration top = most;
+  while (top > least * 4 && prng.Below(5) < 2) top = top / 4;
+  return Duration::Micros(prng.Between(least.ns / 1000, top.ns / 1000));
+}
+
 const WorkloadRow* DrawWorkload(Prng& prng, const std::function<bool(const WorkloadRow&)>& fits) {
   const WorkloadRow* drawn = nullptr;
   int64_t total = 0;

@@ -10,6 +10,7 @@
 #include <string>
 #include <string_view>
 #include <vector>
+#include "engine/base/time.h"
 #include "scenarios/testbed/spec/workload_row.h"
 
 namespace norn::scenarios {
@@ -19,6 +20,18 @@ void ApplySettings(std::string_view settings, Prng& prng, Scenario* scenario);
 
 // Replaces an option of that name, and keeps the options in the order in which the parser returns them.
 void SetOption(std::string name, std::string value, std::vector<OptionChoice>* options);
+
+// Returns the value that the scenario gives all nodes for that option, or "".
+std::string OptionOf(const Scenario& scenario, std::string_view name);
+
+// Requires: there is an item.
+template <typename Items>
+auto Pick(Prng& prng, const Items& items) {
+  return items[prng.Below(items.size())];
+}
+
+// Draws from `least` to `most`, each order of magnitude about as often.
+Duration DrawSpan(Prng& prng, Duration least, Duration most);
 
 // Draws by their weights among the rows that pass the test; null: none has a weight.
 const WorkloadRow* DrawWorkload(Prng& prng, const std::function<bool(const WorkloadRow&)>& fits);

@@ -14,7 +14,6 @@
 #include "scenarios/testbed/nodes/server.h"
 #include "scenarios/testbed/spec/drill_rows.h"
 #include "scenarios/testbed/spec/steps.h"
-#include "scenarios/tools/explore/client_draw.h"
 #include "scenarios/tools/explore/duration_draw.h"
 #include "scenarios/tools/explore/scenario_draw.h"
 #include "scenarios/tools/explore/settings.h"
@@ -277,7 +276,8 @@ Scenario SweepRun::ToScenario(std::string_view release) const {
   for (const std::string_view line : operation->steps) {
     if (!line.empty()) scenario.drill.steps.emplace_back(line);
   }
-  VaryClients(&scenario);
+  scenario.clients.varied = true;
+  ApplySettings("drill.knobs=||||client-fibers~1 cluster-databases=|8", prng, &scenario);
   CompleteScript(&scenario);
   DrawDurations(prng, &scenario);
   scenario.duration_ns += DelayOfOperation(*operation, scenario.node);

@@ -172,12 +172,12 @@ void CheckInitialData(Stage& stage) {
   if (all && UnplannedCosts(stage).size() <= 1) ReadInitialLibrary(stage);
 }
 
-void CheckInitialDataAfterCrash(Stage& stage) {
+bool CheckInitialDataAfterCrash(Stage& stage) {
   Site& site = stage.site;
   const bool has_files = !site.Option("save", "").empty() || site.Option("appendonly", "") == "yes";
   // With synchronous replication a shard whose members have all lost their data ids waits for an operator.
   if (!HasInitialData(site) || !has_files || stage.promised || !UnplannedCosts(stage).empty())
-    return;
+    return false;
   site.Sleep(kSavesEndWithin);
   stage.Tell("all nodes are killed, and start again");
   const std::vector<size_t> nodes = site.PresentNodes();
@@ -188,6 +188,7 @@ void CheckInitialDataAfterCrash(Stage& stage) {
   site.Together(nodes.size(), [&](size_t i) { site.Start(nodes[i]); });
   ReadInitialKeys(stage, "unsaved", [](size_t) { return true; });
   ReadInitialLibrary(stage);
+  return true;
 }
 
 }  // namespace norn::scenarios::workloads

@@ -13,6 +13,7 @@ void SaveInitialData(Stage& stage);
 // The data survives all planned steps and the failure of one node, on whichever shards the slots are now. Call after all has healed.
 void CheckInitialData(Stage& stage);
 // After planned steps the files of the present owners have the data: kills all nodes, starts them, and reads it. Call last.
-void CheckInitialDataAfterCrash(Stage& stage);
+// Returns false if it has done nothing.
+bool CheckInitialDataAfterCrash(Stage& stage);
 
 }  // namespace norn::scenarios::workloads

@@ -21,6 +21,7 @@
 #include "scenarios/testbed/spec/workload_row.h"
 #include "scenarios/testbed/workloads/concurrent/drawn_keys.h"
 #include "scenarios/testbed/workloads/concurrent/exact_steps.h"
+#include "scenarios/testbed/workloads/concurrent/final_restart.h"
 #include "scenarios/testbed/workloads/concurrent/initial_data.h"
 #include "scenarios/testbed/workloads/concurrent/script_clients.h"
 #include "scenarios/testbed/workloads/concurrent/watchers.h"
@@ -61,7 +62,8 @@ class StepsWorkload {
     if (!site_.scenario().fleet.enabled()) {
       Settle();
       PlaySteps();
-      return CheckInitialDataAfterCrash(stage_);
+      if (!CheckInitialDataAfterCrash(stage_)) CheckFinalRestart(stage_, steps_);
+      return;
     }
     const std::unique_ptr<Fleet> fleet = MakeFleet(stage_, steps_);
     stage_.fleet = fleet.get();

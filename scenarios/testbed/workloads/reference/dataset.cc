@@ -66,7 +66,7 @@ std::optional<Dataset> ReadClusterDataset(Site& site) {
   Caller caller(site, kOrderTimeout);
   for (const size_t node : site.PresentNodes()) {
     const NodeView* const view = site.host(node).view();
-    if (view == nullptr || !view->self().owns_slots()) continue;
+    if (site.is_cluster() ? view == nullptr || !view->self().owns_slots() : node > 0) continue;
     const auto ask = [&](const Commands& commands) { return caller.Ask(node, commands).replies; };
     if (!ReadServer(site, ask, &dataset)) return std::nullopt;
   }

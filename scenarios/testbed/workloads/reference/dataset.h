@@ -14,7 +14,7 @@ namespace norn::scenarios::workloads {
 // within minutes are left out, because the clocks of nodes differ.
 using Dataset = std::map<std::string, std::string>;
 
-// Asks the primaries. Nullopt: one does not answer.
+// Asks the primaries; outside a cluster, the first node. Nullopt: one does not answer.
 std::optional<Dataset> ReadClusterDataset(Site& site);
 Dataset ReadReferenceDataset(Site& site, ReferenceServer& server);
 

@@ -1,0 +1,102 @@
+#include "scenarios/testbed/workloads/concurrent/final_restart.h"
+
+#include <fmt/format.h>
+
+#include <algorithm>
+#include <optional>
+#include <string>
+#include <vector>
+
+#include "engine/config/words.h"
+#include "scenarios/testbed/operations/steps/true_state.h"
+#include "scenarios/testbed/run/run.h"
+#include "scenarios/testbed/workloads/concurrent/watchers.h"
+#include "scenarios/testbed/workloads/reference/dataset.h"
+
+namespace norn::scenarios::workloads {
+namespace {
+
+// A command that a client has left behind runs within this time after the cluster has healed.
+constexpr Duration kLateCommandsEnd = Duration::Millis(300);
+constexpr Duration kRestartDownTime = Duration::Millis(50);
+
+bool AllSlotsTakeWrites(const Site& site) {
+  if (!site.is_cluster()) return site.host(0).serving();
+  size_t slots = 0;
+  for (const size_t node : site.PresentNodes()) {
+    const NodeView* const view = RunningView(site, node);
+    if (view != nullptr && site.host(node).TakesWrites()) slots += view->self().slot_count;
+  }
+  return slots == kSlotCount;
+}
+
+std::optional<Dataset> ReadServedDataset(Site& site) {
+  return AllSlotsTakeWrites(site) ? ReadClusterDataset(site) : std::nullopt;
+}
+
+Dataset AwaitSteadyDataset(Site& site) {
+  std::optional<Dataset> dataset;
+  site.Await(CheckId::kCopiesEqual, kRecoveredWithin, [&] {
+    dataset = ReadServedDataset(site);
+    site.Sleep(kLateCommandsEnd);
+    const bool is_steady = dataset && dataset == ReadServedDataset(site);
+    return is_steady ? "" : "restless: the data cannot be read, or changes without a client";
+  });
+  return *std::move(dataset);
+}
+
+std::string DatasetDifference(const Dataset& before, const Dataset& after) {
+  const auto [old_entry, new_entry] = std::ranges::mismatch(before, after);
+  if (old_entry == before.end() && new_entry == after.end()) return "";
+  const bool is_new =
+      old_entry == before.end() || (new_entry != after.end() && *new_entry < *old_entry);
+  const std::string& name = (is_new ? new_entry : old_entry)->first;
+  const auto value = [&name](const Dataset& dataset) {
+    return dataset.contains(name) ? "[" + dataset.at(name) + "]" : "nothing";
+  };
+  return fmt::format("restart: the {} was {} before all nodes stopped, and is {}", name,
+                     value(before), value(after));
+}
+
+// A killed node of an earlier release loses its data id, and its shard then waits for an operator.
+bool MayKillAll(const Stage& stage) {
+  const Site& site = stage.site;
+  return site.Option("appendonly", "") == "yes" && !stage.Awaits(cost::kFiles) &&
+         !(stage.promised && site.scenario().HasReleases());
+}
+
+void SwitchReleases(Site& site, const std::vector<std::string>& releases) {
+  for (const size_t node : site.PresentNodes()) {
+    ServerHost& host = site.host(node);
+    if (site.is_proxy(node)) continue;
+    host.SetOption(std::string(kReleaseOption), releases[host.release() == releases[0] ? 1 : 0]);
+  }
+}
+
+}  // namespace
+
+void CheckFinalRestart(Stage& stage, ScriptSteps& steps) {
+  Site& site = stage.site;
+  const bool has_files = !site.Option("save", "").empty() || site.Option("appendonly", "") == "yes";
+  if (!HasWatcher(site, "restart") || !has_files || stage.CannotHeal() || !stage.stopped.empty())
+    return;
+  const Dataset before = AwaitSteadyDataset(site);
+  site.run().EndOutageMeter();
+  const std::vector<std::string> releases = config::SplitAtBlanks(site.Option(kReleaseOption, ""));
+  const std::vector<size_t> nodes = site.PresentNodes();
+  const bool mixes = releases.size() == 2;
+  for (int restarts = mixes ? 2 : 1; restarts > 0; --restarts) {
+    if (mixes) SwitchReleases(site, releases);
+    const Act act = MayKillAll(stage) && !site.prng().OneIn(3) ? Act::kKill : Act::kTerm;
+    site.Together(nodes.size(), [&](size_t i) {
+      steps.Perform({.act = act, .node = nodes[i], .lasts = kRestartDownTime});
+    });
+    site.Await(CheckId::kCopiesEqual, kRecoveredWithin, [&] {
+      const std::optional<Dataset> after = ReadServedDataset(site);
+      return after ? DatasetDifference(before, *after)
+                   : "unserved: some slot takes no writes after all nodes have restarted";
+    });
+  }
+}
+
+}  // namespace norn::scenarios::workloads
