@@ -64,10 +64,8 @@ def cluster_info(server):
 
 def unlock(server, *credentials):
     """From now on, every connection to the server logs in."""
-    plain = server.wire
-
     def wire(deadline_s=20):
-        opened = plain(deadline_s)
+        opened = type(server).wire(server, deadline_s)
         reply = opened.run("AUTH", *credentials)
         if isinstance(reply, ErrorReply):
             raise reply

@@ -190,10 +190,11 @@ def fill(server, keys, slots, size):
 
 
 def shown(server):
-    """What a client sees that asks for no key by its name. A replica may begin to load a full sync at any moment."""
+    """What a client sees that asks for no key by its name. A full sync can make a replica refuse a read at any moment."""
     with server.wire() as wire:
         def run(*words):
-            return wait_for(lambda: [reply for reply in [wire.run(*words)] if not str(reply).startswith("LOADING")], "the load ends")[0]
+            return wait_for(lambda: [reply for reply in [wire.run(*words)] if not str(reply).startswith(("LOADING", "UNCOMMITTED"))],
+                            "the full sync ends")[0]
 
         cursor, scanned = b"0", set()
         while True:
