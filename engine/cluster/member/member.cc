@@ -5,6 +5,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "engine/base/cover.h"
 #include "engine/base/plant.h"
 #include "engine/cluster/file/norn_memory.h"
 
@@ -233,6 +234,7 @@ void Member::StepRecovery(Instant now) {
   context_.forgotten.Update(*context_.view, *context_.detector, now);
   context_.recovery.Step(stop_.phase() == StopPhase::kEnding, now);
   if (context_.recovery.ForcesFailover(now)) {
+    NORN_COVER("unclean_recovery");
     context_.Note(Log::Level::kWarning,
                   "No member of the in-sync set can prove that it has all writes. This node is the "
                   "furthest, and takes over (sync-unclean-recovery).");

@@ -10,7 +10,6 @@
 #include <utility>
 
 #include "engine/base/check.h"
-#include "engine/base/cover.h"
 #include "engine/base/plant.h"
 #include "engine/cluster/file/norn_memory.h"
 #include "engine/cluster/member/member_context.h"
@@ -580,10 +579,8 @@ bool ShardRecovery::IsFurthestOfLostSet(Instant now) const {
 }
 
 bool ShardRecovery::ForcesFailover(Instant now) const {
-  const bool forces = (furthest_since_ && Members().empty()) ||
-                      TimeSince(furthest_since_, now) >= kUncleanRecoveryDelay;
-  if (forces) NORN_COVER("unclean_recovery");
-  return forces;
+  if (furthest_since_ && Members().empty()) return true;
+  return TimeSince(furthest_since_, now) >= kUncleanRecoveryDelay;
 }
 
 // ---- what others are told ----
