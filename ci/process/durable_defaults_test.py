@@ -208,6 +208,21 @@ class StartRule(RepairCase):
         os.remove(self.path("dump.rdb"))
         self.assertEqual(keys(self.start()), ["new", "old"])
 
+    def test_a_first_rewrite_that_died_before_its_manifest_stops_no_later_start(self):
+        server = self.start({"appendonly": "yes"})
+        put(server, "kept")
+        server.kill()
+        log = self.path("appendonlydir", "appendonly.aof")
+        for renamed in ("1.base.aof", "2.incr.aof"):
+            with open(f"{log}.{renamed}", "wb") as file:
+                file.write(b"*3\r\n$3\r\nSET\r\n$14\r\nunacknowledged\r\n$1\r\n1\r\n")
+        self.edit(log + ".manifest", lambda text: text + b"# ended: the server went on without this log\n")
+        for _ in range(2):
+            server = self.start({"appendonly": "yes"})
+            self.assertEqual(keys(server), ["kept"])
+            wait_for(lambda: not os.path.exists(log + ".1.base.aof"), "the base is deleted")
+            server.kill()
+
     def test_a_base_that_the_manifest_does_not_list_stops_the_start_until_it_is_repaired(self):
         server = self.start()
         put(server, "in the base")

@@ -96,8 +96,14 @@ absl::StatusOr<AofIncrFile> AofStore::Open(AofManifest manifest) {
   absl::Status status = MakeAofDir(env_.disk(), names_);
   if (status.ok()) status = SyncFiles(manifest);
   if (status.ok() && !manifest.base && (manifest.ended || manifest.empty())) {
+    const size_t retired = manifest.history.size();
     status = RetireUnlisted(env_.disk(), names_, &AofFiles::bases, &AofManifest::last_base_seq,
                             &manifest);
+    // Without its base, the incremental file of that rewrite would seem to continue this log.
+    if (status.ok() && manifest.history.size() > retired) {
+      status = RetireUnlisted(env_.disk(), names_, &AofFiles::incrs, &AofManifest::last_incr_seq,
+                              &manifest);
+    }
   }
   if (!status.ok()) return status;
   if (manifest.empty()) manifest.snapshots = snapshots_;
