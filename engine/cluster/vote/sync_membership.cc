@@ -190,12 +190,17 @@ SyncKeeper::Standing SyncMembership::StandingOf(const ClusterNode& node, const S
   const auto is_signed_by_node = [&](const SyncAck& ack) {
     return ack.member.node == node.id && !known_set().Has(ack.member);
   };
+  const auto is_of_node = [&](const SyncAck& ack) { return ack.member.node == node.id; };
+  // A former primary with writes that were never committed cannot resume.
+  const bool awaits_full_sync = node.primary == view_.self().id &&
+                                node.history.reign < view_.self().history.reign &&
+                                std::ranges::none_of(facts.acks, is_of_node);
   const auto round_trip = round_trips_.find(node.id);
   // A replica that does not stand would be no successor.
   return {.is_at_fault = node.told.no_failover || node.health == Health::kFailed ||
                          detector_.IsGone(node.id) || detector_.IsBusy(node.id, now) ||
                          node.data.loading || node.data.disk_stalled || node.data.refuses_sync ||
-                         std::ranges::count(facts.declined, node.id) > 0 ||
+                         awaits_full_sync || std::ranges::count(facts.declined, node.id) > 0 ||
                          std::ranges::any_of(facts.acks, is_signed_by_node),
           .never_stands = node.is_read_only_copy(),
           .shares_zone = std::ranges::count(facts.in_own_zone, node.id) > 0,
