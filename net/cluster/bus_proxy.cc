@@ -320,8 +320,17 @@ ClusterLinks BusProxy::Totals() {
 }
 
 size_t BusProxy::CountLinksToRenew() const {
-  return static_cast<size_t>(std::ranges::count_if(
-      open_, [this](const auto& entry) { return !settings_.IsCurrent(entry.second.secret); }));
+  // A peer dials one link at a time, so its earlier ones are dead, although this node may not have seen them end.
+  std::map<NodeId, LinkId> latest_accepted;
+  for (const auto& [link, opened] : open_) {
+    if (opened.attempt != 0 || opened.proven.empty()) continue;
+    latest_accepted[opened.proven] = std::max(latest_accepted[opened.proven], link);
+  }
+  return static_cast<size_t>(std::ranges::count_if(open_, [&](const auto& entry) {
+    const Opened& opened = entry.second;
+    const bool is_replaced = opened.attempt == 0 && opened.link < latest_accepted[opened.proven];
+    return !is_replaced && !settings_.IsCurrent(opened.secret);
+  }));
 }
 
 void BusProxy::ResetStats() {
