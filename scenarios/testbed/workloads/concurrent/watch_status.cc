@@ -14,6 +14,9 @@ constexpr Duration kStatusPause = Duration::Millis(250);
 constexpr Duration kStatusTimeout = Duration::Millis(400);
 // net/replication/synchronous.md: writes that cannot commit are refused within a second, and the state says so.
 constexpr Duration kContradictionMax = Duration::Seconds(2);
+// S10 of sync_keeper.h: while its last replica is silent, a primary holds writes for 3.35 s before it refuses them.
+constexpr Duration kHeldWritesMax = Duration::Seconds(4);
+constexpr std::string_view kHoldsWrites = "says that it is well, and answers no write";
 
 class StatusWatch {
  public:
@@ -30,7 +33,9 @@ class StatusWatch {
     // A node that is slow is not down.
     if (wrong != wrong_ || stage_.HappenedAt(node_, cost::kSlow, asked)) since_ = site_.Now();
     wrong_ = wrong;
-    const bool lasts = !wrong.empty() && asked - since_ > kContradictionMax;
+    const bool may_hold = wrong == kHoldsWrites && stage_.promised;
+    const bool lasts =
+        !wrong.empty() && asked - since_ > (may_hold ? kHeldWritesMax : kContradictionMax);
     site_.Judge(CheckId::kOptionsHold, lasts && !stage_.CannotHeal()
                                            ? fmt::format("status: node{} {}", node_, wrong)
                                            : "");
@@ -58,7 +63,8 @@ class StatusWatch {
     const Answer write = writer_.Ask(node_, Commands{{"INCR", KeyOfNode()}});
     if (write.ok()) return claims ? "" : "says that it refuses writes, and takes them";
     const std::string_view code = ErrorCode(write.error());
-    const bool fails = !write.answered() || code == "CLUSTERDOWN" || code == "UNCOMMITTED";
+    if (claims && !write.answered()) return std::string(kHoldsWrites);
+    const bool fails = code == "CLUSTERDOWN" || code == "UNCOMMITTED";
     return claims && fails ? "says that it is well, and takes no write" : "";
   }
 
