@@ -8,6 +8,7 @@
 #include <string_view>
 
 #include "scenarios/testbed/spec/check_choice.h"
+#include "scenarios/testbed/spec/exact_run.h"
 #include "scenarios/testbed/spec/scenario_file.h"
 #include "scenarios/testbed/spec/shard_zones.h"
 #include "scenarios/testbed/spec/vocabulary.h"
@@ -90,7 +91,8 @@ std::vector<std::string> FindIdleWatchers(const Scenario& scenario) {
   for (const std::string& name : scenario.drill.watchers) {
     const WorkloadRow* const row = FindConcurrentWorkload(name);
     if (row == nullptr) continue;
-    if ((row->needs & needs::kSynchronous) != 0 && lacks("-sync-replicas"))
+    if ((row->needs & needs::kSynchronous) != 0 && lacks("-sync-replicas") &&
+        !IsAlwaysSynchronous(scenario))
       found.push_back(fmt::format("the watcher {} is ignored without target-sync-replicas", name));
     if ((row->needs & needs::kSentinel) != 0 && lacks("sentinel-port") &&
         lacks("sentinel-tls-port"))

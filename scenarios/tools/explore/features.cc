@@ -22,6 +22,9 @@ namespace {
 // The probability of each feature, in sixths.
 constexpr std::array<int64_t, 4> kFeatureSixths = {0, 1, 2, 3};
 
+// Each concurrent workload is a client for the whole run, so more would multiply the cost of a seed.
+constexpr size_t kDrawnWatchersMax = 3;
+
 // Workloads that write strings, and neither fill memory nor compare sizes. "": those with phases.
 constexpr auto kWorkloadsOfAnyValues = std::to_array<std::string_view>(
     {"", "script", "big_slots", "big_values", "caches", "contention", "damaged_files", "hot_keys",
@@ -120,6 +123,11 @@ void AddAddressChanges(Needs /*plan*/, Prng& prng, Scenario* scenario) {
 template <Act kAct>
 void AddOwnSteps(Needs plan, Prng& prng, Scenario* scenario) {
   if ((plan & needs::kMoreOrders) != 0) AddStepsNear({{kAct}}, prng.Between(0, 2), prng, scenario);
+}
+
+// A change of the secret waits for every node, and an endless crash loop for every other step.
+void AddSecretChanges(Needs plan, Prng& prng, Scenario* scenario) {
+  if (!HasAct(*scenario, Act::kCrashLoop)) AddOwnSteps<Act::kRekey>(plan, prng, scenario);
 }
 
 template <FaultGroups kGroups>
@@ -283,7 +291,7 @@ std::vector<Feature> FeaturesBeforeWatchers() {
        .settings = "tls-port=6379 tls-cluster=yes tls-replication=yes cluster-announce-tls-port=6379 tls-cert-file=tls.crt tls-key-file=tls.key tls-ca-cert-file=ca.crt tls-session-caching=no clients.count=4",
        .why_rare = "its handshakes make a scenario cost as much as thirty others"},
       {.name = "clients", .needs = kMoreOrders | kFixedNodes | kPlaintext, .percent = 130, .draw = DrawClients},
-      {.name = "secret", .needs = kSteps | kCluster, .settings = "cluster-secret=the~secret~of~this~scenario", .draw = AddOwnSteps<Act::kRekey>},
+      {.name = "secret", .needs = kSteps | kCluster, .settings = "cluster-secret=the~secret~of~this~scenario", .draw = AddSecretChanges},
       {.name = "sentinel", .needs = kSteps | kSingleShard | kReplicas, .percent = 200, .draw = DrawSentinel, .never_with = group::kSlotMove, .why_never = kOneShardMovesNothing},
       {.name = "endpoints", .needs = kOneMajority | kCluster, .percent = 150, .settings = "endpoint-port=6380"},
       {.name = "proxies", .needs = kMoreOrders | kCluster, .percent = 70, .draw = DrawProxies},
@@ -298,10 +306,11 @@ std::vector<Feature> FeaturesBeforeWatchers() {
 // clang-format on
 
 Feature FeatureOfWatcher(const WorkloadRow& row) {
-  constexpr int kPercentOfWeight = 25;
+  // One that needs another feature has fewer occasions.
+  const bool is_dependent = (row.needs & (needs::kEndpoints | needs::kSentinel)) != 0;
   Feature feature{.name = row.name,
                   .needs = row.needs | needs::kOneMajority,
-                  .percent = kPercentOfWeight * std::clamp(row.weight, 2, 8),
+                  .percent = (is_dependent ? 25 : 12) * std::clamp(row.weight, 4, 8),
                   .settings = row.settings,
                   .is_watcher = true};
   if ((row.needs & needs::kSentinel) != 0) {
@@ -326,6 +335,22 @@ std::vector<Feature> AllFeatures() {
   return features;
 }
 
+bool IsDrawnWatcher(const Feature* feature) {
+  return feature->is_watcher && feature->percent != Feature::kAlways;
+}
+
+// The concurrent workloads are shuffled, so that their limit favours none.
+std::vector<const Feature*> FeaturesInDrawnOrder(Prng& prng) {
+  std::vector<const Feature*> order;
+  size_t watchers = 0;
+  for (const Feature& feature : Features()) {
+    order.push_back(&feature);
+    if (IsDrawnWatcher(&feature))
+      std::swap(order.back(), order[order.size() - 1 - prng.Below(++watchers)]);
+  }
+  return order;
+}
+
 }  // namespace
 
 std::span<const Feature> Features() {
@@ -338,7 +363,9 @@ std::vector<std::string_view> DrawFeatures(Needs plan, Scenario* scenario) {
   Prng of_seed = sim::PrngFor(seed, "features");
   const int64_t sixths = Pick(of_seed, kFeatureSixths);
   std::vector<std::string_view> names;
-  for (const Feature& feature : Features()) {
+  size_t watchers = 0;
+  for (const Feature* const row : FeaturesInDrawnOrder(of_seed)) {
+    const Feature& feature = *row;
     // With a generator for each feature, a new row leaves most draws of the others as they are.
     Prng prng = sim::PrngFor(seed, feature.name);
     if (feature.percent != Feature::kAlways && prng.Between(1, 600) > sixths * feature.percent)
@@ -346,6 +373,7 @@ std::vector<std::string_view> DrawFeatures(Needs plan, Scenario* scenario) {
     if ((feature.needs & ~(plan | NeedsMetBy(*scenario))) != 0 ||
         (feature.never_with & FaultGroupsOf(*scenario)) != 0)
       continue;
+    if (IsDrawnWatcher(row) && ++watchers > kDrawnWatchersMax) continue;
     names.push_back(feature.name);
     if (feature.is_watcher) scenario->drill.watchers.emplace_back(feature.name);
     ApplySettings(feature.settings, prng, scenario);

@@ -31,7 +31,11 @@ bool AllSlotsTakeWrites(const Site& site) {
 }
 
 std::optional<Dataset> ReadServedDataset(Site& site) {
-  return AllSlotsTakeWrites(site) ? ReadClusterDataset(site) : std::nullopt;
+  std::optional<Dataset> dataset =
+      AllSlotsTakeWrites(site) ? ReadClusterDataset(site) : std::nullopt;
+  // That watcher shares this library, and other clients override it on the normal port, which a restart ends.
+  if (dataset && HasWatcher(site, "endpoints")) dataset->erase("library lib");
+  return dataset;
 }
 
 Dataset AwaitSteadyDataset(Site& site) {

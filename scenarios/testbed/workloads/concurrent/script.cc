@@ -9,6 +9,7 @@
 #include <string>
 #include <vector>
 
+#include "scenarios/testbed/nodes/data_delays.h"
 #include "scenarios/testbed/operations/steps/drawn_steps.h"
 #include "scenarios/testbed/operations/steps/fleet.h"
 #include "scenarios/testbed/operations/steps/membership_steps.h"
