@@ -8,6 +8,7 @@ today's. Nothing is built again while neither changes.
 import argparse
 import hashlib
 import os
+import re
 import shutil
 import subprocess
 import sys
@@ -39,6 +40,11 @@ def releases(root: str) -> dict[str, str]:
                 version, commit = line.split()
                 found[version] = commit
     return found
+
+
+def is_loaded_by(scenario_text: str) -> bool:
+    """Tells whether a scenario names an earlier release, by its version or as `last`."""
+    return bool(re.search(r'^(from|to|release) = [^#\n]*(\d\.\d+\.\d|\blast\b)', scenario_text, re.M))
 
 
 def stamp_of(root: str, commit: str) -> str:

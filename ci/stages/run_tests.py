@@ -5,7 +5,6 @@ import argparse
 import functools
 import glob
 import os
-import re
 import shlex
 import signal
 import subprocess
@@ -251,7 +250,7 @@ def has_last_release(tier: Tier) -> bool:
 
 
 def loads_release(scenario: str) -> bool:
-    return bool(re.search(r'^(from|release) = "[^"]*\d\.\d+\.\d', tree.read(tree.ROOT, scenario), re.M))
+    return release_engines.is_loaded_by(tree.read(tree.ROOT, scenario))
 
 
 def explore(run: steps.Run, upgrades: bool) -> None:
@@ -261,10 +260,12 @@ def explore(run: steps.Run, upgrades: bool) -> None:
              parse=all_explored if upgrades else steps.one, env={} if upgrades else {"NORN_RELEASES": "build/ci/no-releases"})
 
 
-def sweep_sample(run: steps.Run) -> None:
-    run.step(f"norn-sim explore --sweep, a sample of {SWEEP_SAMPLE} runs",
-             ["build/release/norn-sim", "explore", "--sweep", "--sample", str(SWEEP_SAMPLE), "--jobs", "1", "--minimise", "0",
-              "--out", "build/ci/explored"])
+def sweep_sample(run: steps.Run, mixed: bool) -> None:
+    """With `mixed` each start of a node takes the last release or this one. Both samples give their failures the same file names."""
+    words = ["explore", "--sweep", *(["--release", "last this"] if mixed else [])]
+    run.step(f"norn-sim {shlex.join(words)}, a sample of {SWEEP_SAMPLE} runs",
+             ["build/release/norn-sim", *words, "--sample", str(SWEEP_SAMPLE), "--jobs", "1", "--minimise", "0",
+              "--out", "build/ci/explored/mixed" if mixed else "build/ci/explored"])
 
 
 def fault_pairs(run: steps.Run, replication: str) -> None:
@@ -279,11 +280,13 @@ def stage_simulate(run):
     upgrades = has_last_release(run.tier)
     if run.tier == Tier.GATE and not upgrades:
         run.step("ci/releases --check", [*releases_command(run), "--check"])
-        run.skip("the scenarios and the seeds of explore that load the last release", f"`{shlex.join(releases_command(run))}` builds its engine")
+        run.skip("the scenarios, the seeds of explore and the sweep that load the last release", f"`{shlex.join(releases_command(run))}` builds its engine")
     tools = [(Tier.FULL, lambda: pages_open(run)), (Tier.GATE, lambda: campaigns_work(run)),
              (Tier.QUICK, lambda: run.check("the minimised failures of scenarios/regress pass", functools.partial(replay.corpus_passes, "release"))),
-             (Tier.GATE, lambda: explore(run, upgrades)), (Tier.GATE, lambda: sweep_sample(run)),
+             (Tier.GATE, lambda: explore(run, upgrades)), (Tier.GATE, lambda: sweep_sample(run, mixed=False)),
              (Tier.GATE, lambda: fault_pairs(run, "async")), (Tier.GATE, lambda: fault_pairs(run, "sync"))]
+    if upgrades:
+        tools.append((Tier.GATE, lambda: sweep_sample(run, mixed=True)))
     run.together([call for tier, call in tools if run.tier >= tier])
     began, before = time.monotonic(), run.passed + run.failed
     played = {scenario: 1 if run.tier == Tier.QUICK else seeds_of(scenario, run.long)

@@ -57,7 +57,7 @@ absl::StatusOr<LoadedEngine> Load(const std::string& release) {
   if (const auto known = engines.find(release); known != engines.end()) return known->second;
   if (release.find('/') != std::string::npos) {
     return absl::InvalidArgumentError(
-        fmt::format("{:?} is no release; 0.7.0 and \"{}\" are", release, kThisRelease));
+        fmt::format("{:?} is no release; 0.7.0, \"last\" and \"{}\" are", release, kThisRelease));
   }
   const auto engine = Open(fmt::format("{}/{}/norn-engine.so", Folder(), release), release);
   if (!engine.ok()) return engine;

@@ -6,12 +6,13 @@
 
 #include "engine/config/words.h"
 #include "scenarios/testbed/nodes/loaded_server.h"
+#include "scenarios/testbed/spec/release_names.h"
 
 namespace norn::scenarios {
 namespace {
 
 absl::StatusOr<LoadedEngine> Find(const std::string& release, const EngineLoader& load) {
-  if (load) return load(release);
+  if (load) return load(std::string(ResolveRelease(release)));
   return absl::NotFoundError("no other release can be loaded here");
 }
 

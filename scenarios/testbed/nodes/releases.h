@@ -1,6 +1,7 @@
 #pragma once
 // The engines that nodes of a story may run. The option `release` of a node names one, or several with blanks between them: then
 // each life of its process takes one of these. "this" is the engine of this program, which runs where nothing is said.
+// "last" is the engine of the last release.
 
 #include <functional>
 #include <string>

@@ -11,6 +11,9 @@
 namespace norn::scenarios {
 namespace {
 
+// The last row of ci/releases.txt.
+constexpr std::string_view kLastVersion = "0.7.0";
+
 // Empty: the name is no version.
 std::vector<uint64_t> VersionNumbers(std::string_view name) {
   const std::vector<std::string> parts = absl::StrSplit(std::string(name), '.');
@@ -25,6 +28,10 @@ std::vector<uint64_t> VersionNumbers(std::string_view name) {
 
 }  // namespace
 
+std::string_view ResolveRelease(std::string_view name) {
+  return name == "last" ? kLastVersion : name;
+}
+
 std::set<std::string> ReleasesOf(const Scenario& scenario) {
   std::set<std::string> names;
   if (scenario.upgrade.enabled()) names = {scenario.upgrade.from, scenario.upgrade.to};
@@ -33,7 +40,9 @@ std::set<std::string> ReleasesOf(const Scenario& scenario) {
     for (const std::string& value : option.values)
       names.merge(std::set<std::string>(absl::StrSplit(value, ' ', absl::SkipEmpty())));
   }
-  return names;
+  std::set<std::string> resolved;
+  for (const std::string& name : names) resolved.emplace(ResolveRelease(name));
+  return resolved;
 }
 
 bool IsReleaseBefore(std::string_view name, std::string_view version) {

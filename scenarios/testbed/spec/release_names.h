@@ -9,7 +9,10 @@
 
 namespace norn::scenarios {
 
-// Returns the names in the option `release` and in `[upgrade]`, such as "0.7.0" and "this". Empty: all nodes run this release.
+// Returns the version in the last row of ci/releases.txt for the name "last", and any other name unchanged.
+std::string_view ResolveRelease(std::string_view name);
+
+// Returns the resolved names in the option `release` and in `[upgrade]`, such as "0.7.0" and "this". Empty: all nodes run this release.
 std::set<std::string> ReleasesOf(const Scenario& scenario);
 
 // Compares two versions by their numbers. A name that is no version, such as "this", is before none.
