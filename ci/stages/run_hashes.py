@@ -1,37 +1,39 @@
-"""Plays the scenario files of this tree on two simulators, and compares the hashes of their runs.
+"""Plays the scenario files of this tree on two simulators, and compares the hashes of their runs. Also compares the figures of drawn
+scenarios.
 
 A run's hash covers every event, every byte that is read from a socket and every log line. Equal hashes therefore show that a
 refactoring has changed no behaviour that a scenario reaches. They show neither speed nor data races.
 
+A change of behaviour alters most hashes. --figures then shows whether it has made outages longer, lost more writes or taken more events.
+Without --only, --quick and --figures, both comparisons run.
+
 Paths are relative to the repository. Both simulators load released engines from NORN_RELEASES (default: build/releases). The runs of
-the other simulator are cached by its bytes. Exit code 0: no run differs; 1: a run differs, or none was compared; 2: wrong usage.
+the other simulator are cached by its bytes. Exit code 0: no hash differs and no figure is worse; 1: one is, or nothing was compared;
+2: wrong usage.
 """
 
 import argparse
 import collections
-import dataclasses
 import enum
 import glob
-import hashlib
 import os
+import shlex
 import shutil
 import subprocess
 import sys
-import tempfile
 from concurrent.futures import ThreadPoolExecutor
 from typing import TextIO
 
 sys.path.append(os.path.dirname(os.path.dirname(os.path.abspath(__file__))))
 import determinism
-import tree
+import run_figures
+from compared_simulator import Simulator, seed_count
 
 CACHE = os.path.join(os.environ.get("XDG_CACHE_HOME") or os.path.expanduser("~/.cache"), "norn-hashes")
 OUT = "build/hashes"
 # These scenarios run most lines of the request path in a fraction of the time.
 QUICK = ["scenarios/idle.toml", "scenarios/lent_values.toml", "scenarios/sequential_model.toml", "scenarios/smoke.toml",
          "scenarios/durability", "scenarios/endpoint", "scenarios/production", "scenarios/replication", "scenarios/search"]
-RUN_LIMIT_S = 900
-EXIT_BAD_FILE = 2
 
 
 class Verdict(enum.Enum):
@@ -40,69 +42,11 @@ class Verdict(enum.Enum):
     NOT_COMPARED = "not compared"
 
 
-@dataclasses.dataclass(frozen=True)
-class Result:
-    """The runs of one scenario on one simulator. `error` says why there are none, or too few."""
-    runs: dict[int, str]
-    error: str = ""
-    unreadable: bool = False
-
-
-def digest_of(paths: list[str]) -> str:
-    digest = hashlib.sha256()
-    for path in paths:
-        with open(path, "rb") as file:
-            digest.update(hashlib.file_digest(file, "sha256").digest())
-    return digest.hexdigest()
-
-
-class Simulator:
-    """A norn-sim binary. With `cache`, a directory, it plays each scenario only once."""
-
-    def __init__(self, path: str, cache: str | None = None) -> None:
-        self.path = os.path.abspath(path)
-        self.releases = os.path.abspath(os.environ.get("NORN_RELEASES") or "build/releases")
-        engines = sorted(glob.glob(os.path.join(self.releases, "*", "norn-engine.so")))
-        self.cache = cache and os.path.join(cache, digest_of([self.path, *engines]))
-
-    def play(self, scenario: str, seeds: str | None) -> Result:
-        """Plays `seeds` (FIRST..LAST), or else the seed that the file names."""
-        entry = self.cache and os.path.join(self.cache, f"{digest_of([scenario])}-{seeds or 'own'}")
-        if entry and os.path.exists(entry):
-            return Result(determinism.runs(tree.read("", entry)))
-        command = [self.path, "run", scenario, *(["--seeds", seeds, "--jobs", "1"] if seeds else [])]
-        try:
-            ran = subprocess.run(command, capture_output=True, text=True, errors="replace", check=False, stdin=subprocess.DEVNULL,
-                                 env={**os.environ, "NORN_RELEASES": self.releases}, timeout=RUN_LIMIT_S)
-        except subprocess.TimeoutExpired:
-            return Result({}, f"no result after {RUN_LIMIT_S} s")
-        runs = determinism.runs(ran.stdout)
-        # A run that fails a check (exit code 1) has a hash like any other.
-        if ran.returncode not in (0, 1) or len(runs) != seed_count(seeds):
-            reason = ran.stderr.strip().partition("\n")[0][:300]
-            return Result(runs, f"exit code {ran.returncode}: {reason}", unreadable=ran.returncode == EXIT_BAD_FILE)
-        if entry:
-            write_atomically(entry, ran.stdout)
-        return Result(runs)
-
-
-def seed_count(seeds: str | None) -> int:
-    first, last = (seeds or "1..1").split("..")
-    return int(last) - int(first) + 1
-
-
 def seed_range(text: str) -> str:
     """Validates the value of --seeds."""
     if seed_count(text) < 1:
         raise ValueError(text)
     return text
-
-
-def write_atomically(path: str, text: str) -> None:
-    os.makedirs(os.path.dirname(path), exist_ok=True)
-    with tempfile.NamedTemporaryFile("w", dir=os.path.dirname(path), delete=False, encoding="utf-8") as file:
-        file.write(text)
-    os.replace(file.name, path)
 
 
 def compare_scenario(this: Simulator, other: Simulator, scenario: str, seeds: str | None) -> tuple[Verdict, str]:
@@ -117,8 +61,8 @@ def compare_scenario(this: Simulator, other: Simulator, scenario: str, seeds: st
     if seed is None:
         return Verdict.SAME, ""
     return Verdict.DIFFERS, (f"seed {seed}\n  this:  {ours.runs.get(seed)}\n  other: {theirs.runs.get(seed)}\n"
-                             f"  first differing event: {other.path} run {scenario} --seed {seed} --trace other.txt; "
-                             f"{this.path} run {scenario} --seed {seed} --trace this.txt; {this.path} diff other.txt this.txt")
+                             f"  first differing event: {shlex.join(other.run_command)} {scenario} --seed {seed} --trace other.txt; "
+                             f"{shlex.join(this.run_command)} {scenario} --seed {seed} --trace this.txt; {this.path} diff other.txt this.txt")
 
 
 def compare(this: Simulator, other: Simulator, scenarios: list[str], seeds: str | None, jobs: int, out: TextIO) -> int:
@@ -170,7 +114,7 @@ def commit_of(revision: str) -> str:
     return found.stdout.strip()
 
 
-def main() -> int:
+def parse_arguments() -> argparse.Namespace:
     parser = argparse.ArgumentParser(prog="ci/hashes", description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
     other = parser.add_mutually_exclusive_group(required=True)
     other.add_argument("commit", nargs="?", type=commit_of, metavar="REV", help=f"the commit to compare with; it is built in {OUT}")
@@ -178,11 +122,16 @@ def main() -> int:
     parser.add_argument("--simulator", metavar="PATH", help="the norn-sim of this tree (default: build it in build/release)")
     parser.add_argument("--only", nargs="+", action="extend", default=[], metavar="PATH", help="scenario files or directories (default: all)")
     parser.add_argument("--quick", action="store_true", help="the scenarios that run most of the request path, and those of --only")
-    parser.add_argument("--seeds", type=seed_range, metavar="FIRST..LAST", help="seeds of each scenario (default: the one that its file names)")
+    parser.add_argument("--figures", type=int, nargs="?", const=run_figures.SCENARIOS, metavar="N",
+                        help=f"the figures of N drawn scenarios (default {run_figures.SCENARIOS}), and only the hashes of --only and --quick")
+    parser.add_argument("--plant", metavar="ID", help="turn on a planted bug in --simulator, to see whether the comparison reports it")
+    parser.add_argument("--seeds", type=seed_range, metavar="FIRST..LAST", help="seeds of each scenario for its hashes (default: the one that its file names)")
     parser.add_argument("--jobs", type=int, default=len(os.sched_getaffinity(0)), help="runs or compilers at once (default: the cores)")
     arguments = parser.parse_args()
-    paths = [*(QUICK if arguments.quick else []), *arguments.only] or ["scenarios"]
-    for path in paths:
+    arguments.paths = [*(QUICK if arguments.quick else []), *arguments.only]
+    if not arguments.paths and arguments.figures is None:
+        arguments.paths, arguments.figures = ["scenarios"], run_figures.SCENARIOS
+    for path in arguments.paths:
         if not scenarios_in(path):
             parser.error(f"{path} has no scenario")
     for path in filter(None, (arguments.simulator, arguments.other)):
@@ -190,10 +139,25 @@ def main() -> int:
             parser.error(f"{path} is no program")
     if arguments.jobs < 1:
         parser.error("--jobs must be at least 1")
-    scenarios = sorted({scenario for path in paths for scenario in scenarios_in(path)})
+    if arguments.figures is not None and arguments.figures < 1:
+        parser.error("--figures must be at least 1")
+    if arguments.plant and not arguments.simulator:
+        parser.error("--plant needs a --simulator with planted bugs, such as build/plants/norn-sim")
+    return arguments
+
+
+def main() -> int:
+    arguments = parse_arguments()
     theirs = Simulator(arguments.other or simulator_of(arguments.commit, arguments.jobs), CACHE)
-    ours = Simulator(arguments.simulator or build_simulator(".", arguments.jobs))
-    return compare(ours, theirs, scenarios, arguments.seeds, arguments.jobs, sys.stdout)
+    ours = Simulator(arguments.simulator or build_simulator(".", arguments.jobs), plant=arguments.plant)
+    code = 0
+    if arguments.figures:
+        drawn = run_figures.draw(theirs, arguments.figures, os.path.join(OUT, "drawn"))
+        code |= run_figures.compare(ours, theirs, drawn, arguments.jobs, sys.stdout)
+    if arguments.paths:
+        scenarios = sorted({scenario for path in arguments.paths for scenario in scenarios_in(path)})
+        code |= compare(ours, theirs, scenarios, arguments.seeds, arguments.jobs, sys.stdout)
+    return code
 
 
 if __name__ == "__main__":

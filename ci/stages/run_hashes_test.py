@@ -6,6 +6,7 @@ import tempfile
 import unittest
 from pathlib import Path
 
+import compared_simulator
 import run_hashes
 
 # The hash of a run is the text of its scenario.
@@ -22,7 +23,7 @@ class Comparison(unittest.TestCase):
         path = self.directory / name
         path.write_text(f"#!/bin/sh\necho >> {path}.calls\n{script}\n")
         path.chmod(0o755)
-        return run_hashes.Simulator(str(path), cache)
+        return compared_simulator.Simulator(str(path), cache)
 
     def compare(self, this, other, seeds=None):
         out = io.StringIO()
