@@ -1,10 +1,11 @@
 #!/usr/bin/env python3
-"""The lists of old files that are exempt from a check only shrink.
+"""The lists of old files and of marks that are exempt from a check only shrink.
 
 1. Each list has exactly the size that SIZES records, so a removed line leaves no room for another.
 2. Each line was in the list at the last release (ci/releases.txt), with at least the same count. So a new file cannot take the place of
    an old one. A file that was moved keeps its line under the new name, as long as git recognises the rename: the new name is in the
-   index, and at least half of the file is unchanged since that release.
+   index, and at least half of the file is unchanged since that release. For a list that is newer than that release, only the
+   first rule applies.
 
 Without the release's commit (a shallow clone, a source archive), it warns and checks only the first rule.
 
@@ -24,13 +25,14 @@ import tree
 SIZES = {
     "ci/checks/lint_old.txt": 969,
     "ci/checks/plants_old.txt": 112,
+    "ci/stages/unreached_marks.txt": 0,
 }
 
 
 def counts_of(text: str) -> dict[str, int]:
-    """Parses lines of the form `PATH [COUNT]`. The default count is 1."""
+    """Parses lines of the form `NAME [COUNT]` or `NAME reason`. The default count is 1."""
     rows = (line.split() for line in text.splitlines() if line.strip() and not line.startswith("#"))
-    return {row[0]: int(row[1]) if row[1:] else 1 for row in rows}
+    return {row[0]: int(row[1]) if len(row) == 2 and row[1].isdigit() else 1 for row in rows}
 
 
 def git(root: str, *arguments: str) -> str:
@@ -65,10 +67,10 @@ def check(root: str) -> tuple[list[str], int]:
         counts = counts_of(tree.read(root, name))
         examined += 1 + len(counts)
         problems += size_problems(name, counts)
-        if old_names is None:
+        if old_names is None or not git(root, "ls-tree", commit, "--", name):
             continue
         released = counts_of(git(root, "show", f"{commit}:./{name}"))
-        problems += [f"{name}: {path} had no such exemption in release {version}; a new or rewritten file must pass the check"
+        problems += [f"{name}: {path} had no such exemption in release {version}; new or rewritten code must pass the check"
                      for path, count in counts.items() if count > released.get(old_names.get(path, path), 0)]
     return problems, examined
 

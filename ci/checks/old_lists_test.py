@@ -64,6 +64,20 @@ class OldLists(checks_test.PlantedTree):
         self.plant("net/moved.cc", OLD_TEXT.replace("old", "rewritten"))
         self.assert_found(check_old_lists.check, "net/moved.cc had no such exemption")
 
+    def test_a_list_that_is_newer_than_the_release_keeps_its_size_and_then_its_lines(self):
+        marks = "ci/stages/marks.txt"
+        check_old_lists.SIZES[marks] = 1
+        self.plant(marks, "old_mark 3 replicas are never drawn\n")
+        self.assert_clean(check_old_lists.check)
+        self.plant(marks, "old_mark 3 replicas are never drawn\nnew_mark rare\n")
+        self.assert_found(check_old_lists.check, "has grown from 1 to 2")
+        self.plant(marks, "old_mark rare\n")
+        self.git("add", ".")
+        self.git("commit", "-qm", "next release")
+        self.plant("ci/releases.txt", f"0.2.0 {self.git('rev-parse', 'HEAD')}")
+        self.plant(marks, "new_mark rare\n")
+        self.assert_found(check_old_lists.check, "new_mark had no such exemption")
+
     def test_without_the_release_it_warns_and_checks_the_size(self):
         self.plant("ci/releases.txt", f"0.1.0 {'1' * 40}\n")
         self.plant(LIST, "net/a.cc\nnet/b.cc 3\n")

@@ -8,7 +8,6 @@ import subprocess
 import tempfile
 from typing import NamedTuple, Optional
 
-DIRECTORIES = ("engine/cluster", "engine/replication", "net/cluster", "net/replication", "net/migration")
 # These let two primaries claim or write a slot, or a node vote twice. Missing one is a failure; the rest is a figure.
 REQUIRED = ("long-lease", "stale-release", "votes-twice", "forget-outvotes", "voters-ignore-accepted", "sync-unfenced-read",
             "B03", "B27", "B28", "B58")
@@ -24,16 +23,6 @@ class Finding(NamedTuple):
     check: str
     scenario: str
     cpu_s: float
-
-
-def of_cluster(plants: list[str]) -> list[str]:
-    """Returns the bugs that are required, or planted in DIRECTORIES."""
-    planted = set(REQUIRED)
-    for directory in DIRECTORIES:
-        for path in pathlib.Path(directory).rglob("*"):
-            if path.suffix in (".cc", ".h", ".plants"):
-                planted.update(re.findall(r'NORN_PLANTED\("([^"]+)"\)', path.read_text(encoding="utf-8")))
-    return [plant for plant in plants if plant in planted]
 
 
 def batch_options(number: int) -> list[str]:

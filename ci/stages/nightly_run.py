@@ -1,7 +1,8 @@
 #!/usr/bin/env python3
 """What ci/test has no time for, in a budget of time: linters on every file and tests of real processes with both event loops, planted
-mistakes, property tests with more cases, fuzz targets, the tools around a release, arm64, a campaign of every story, the sweep of every
-operation, sequences of faults on one shard, guard mutants, and for the rest of the time `norn-sim explore`.
+mistakes with and without their scenarios, property tests with more cases, fuzz targets, the tools around a release, arm64, a campaign of every story, the sweep of every
+operation, sequences of faults on one shard, guard mutants, and for the rest of the time `norn-sim explore`. That gets a
+twentieth of the time even if the other parts have overrun.
 Half of the campaign goes to the stories that run what changed since
 the last release, as reached.py measures. Each piece that is finished is written down, and not done again until the commit changes; within a part,
 what has waited longest comes first. Ended at any moment, the same command continues.
@@ -10,11 +11,13 @@ A new commit begins at seeds that no other machine or day has played (played.txt
 priority, and one job at a time while others use the machine. What was found stands at the end: a line each, with the command that
 plays it again. The last line counts the pieces that were left out.
 
-Exit 1 means a defect. A missed aim, such as the share of guard mutants that are killed, is printed as a FIGURE. With --require-cover it
-also fails if a mark of engine/base/cover.h was never passed, or a kind of message or order never interrupted by a fault.
+Exit 1 means a defect. A missed aim, such as the share of guard mutants that are killed, is printed as a FIGURE. A mark of
+engine/base/cover.h that explore never reaches is a defect, unless ci/stages/unreached_marks.txt lists it. With --require-cover the
+campaign must reach every mark too, and interrupt each kind of message or order by a fault.
 """
 
 import argparse
+import dataclasses
 import functools
 import glob
 import hashlib
@@ -34,6 +37,7 @@ from typing import TextIO
 
 sys.path.append(os.path.dirname(os.path.dirname(os.path.abspath(__file__))))
 import arm64
+import cover_marks
 import fuzzing
 import night_plan
 import peer_versions
@@ -49,8 +53,10 @@ PLANT_SEEDS = 1000
 RANDOM_SEQUENCES, RANDOM_PIECES = 1_000_000, 10
 FUZZ_SECONDS_MIN, FUZZ_SECONDS_MAX = 10, 1800
 # Of the whole time; explore has the rest.
-SHARES = {"checks": 0.23, "tools": 0.10, "arm64": 0.04, "plants": 0.13, "properties": 0.04, "fuzz": 0.07, "campaign": 0.08, "sweep": 0.11,
-          "exhaustive": 0.10, "mutants": 0.05}
+SHARES = {"checks": 0.23, "tools": 0.10, "arm64": 0.04, "plants": 0.09, "drawn": 0.04, "properties": 0.04, "fuzz": 0.07, "campaign": 0.08,
+          "sweep": 0.11, "exhaustive": 0.10, "mutants": 0.05}
+# Builds and long pieces overrun the shares. Without a minimum, explore could be left out every night, and no mark be checked.
+EXPLORE_SHARE_MIN = 1 - sum(SHARES.values())
 _UNITS = {"s": 1, "m": 60, "h": 3600}
 
 
@@ -92,25 +98,31 @@ class Later(Exception):
 
 
 class Done:
-    """What is finished of one commit: {piece: [passed, failed]}, and the lines that say what was found. And of any commit: in which
-    order the pieces were last finished."""
+    """What is finished of one commit: {piece: [passed, failed]}, the lines that say what was found, and the marks that explore
+    reached. And of any commit: in which order the pieces were last finished."""
 
     def __init__(self, path, commit, fresh=False):
         self._path = path
         self.pieces, self.found, self.turns = {}, [], {}
+        self.marks = cover_marks.Tally()
         if not fresh and os.path.exists(path):
             with open(path, encoding="utf-8") as handle:
                 stored = json.load(handle)
             self.turns = stored.get("turns", {})
             if stored["commit"] == commit:
                 self.pieces, self.found = stored["pieces"], stored.get("found", [])
+                self.marks = cover_marks.Tally(**stored.get("marks", {}))
         self.commit = commit
 
     def add(self, piece, passed, failed):
         self.pieces[piece] = [passed, failed]
         self.turns[piece] = max(self.turns.values(), default=0) + 1
+        self.save()
+
+    def save(self) -> None:
         with open(self._path + ".new", "w", encoding="utf-8") as handle:
-            json.dump({"commit": self.commit, "pieces": self.pieces, "found": self.found, "turns": self.turns}, handle, indent=1)
+            json.dump({"commit": self.commit, "pieces": self.pieces, "found": self.found, "turns": self.turns,
+                       "marks": dataclasses.asdict(self.marks)}, handle, indent=1)
         os.replace(self._path + ".new", self._path)
 
 
@@ -260,17 +272,38 @@ def emulated(night: Night, share: float) -> None:
                        *((rung, functools.partial(units, rung)) for rung in rungs)], share)
 
 
+def planted_bugs() -> list[str]:
+    listing = subprocess.run(["build/plants/norn-sim", "plants"], capture_output=True, text=True, check=True).stdout
+    return [plant_rows.Story(line).plant for line in listing.splitlines()]
+
+
 def plants(night):
     if not night.builds("plants", "plants", "norn-sim", releases=True):
         return
-    listing = subprocess.run(["build/plants/norn-sim", "plants"], capture_output=True, text=True, check=True).stdout
-    stories = [plant_rows.Story(line) for line in listing.splitlines()]
     def piece(name):
         return lambda: night.step(f"ci/plants --only {name}", ["ci/plants", "--only", name, "--seeds", str(PLANT_SEEDS),
                                                                "--jobs", str(night.run.jobs)],
                                   parse=steps.plant_counts, limit_s=7200)
     night.do("plants", [("minimised", lambda: run_tests.failures_minimise(night.run)),
-                        *((story.plant, piece(story.plant)) for story in stories)], SHARES["plants"])
+                        *((name, piece(name)) for name in planted_bugs())], SHARES["plants"])
+
+
+def drawn(night: Night, share: float) -> None:
+    """Each planted bug is a piece, so successive nights take all in turn. A miss is a defect only for drawn_plants.REQUIRED."""
+    if not night.builds("drawn", "plants", "norn-sim", releases=True):
+        return
+    is_found: dict[str, bool] = {}
+    def search(name: str) -> None:
+        def note(code: int, output: str) -> tuple[int, int]:
+            is_found[name] = bool(re.search(r"^1/1 found", output, re.M))
+            return steps.one(code, output)
+        night.step(f"ci/plants --drawn --only {name}", ["ci/plants", "--drawn", "--only", name, "--jobs", str(night.run.jobs)],
+                   parse=note, limit_s=7200)
+    night.do("drawn", [(name, functools.partial(search, name)) for name in planted_bugs()], share)
+    if is_found:
+        missed = [name for name, found in is_found.items() if not found]
+        night.run.notes.append(f"FIGURE planted bugs without their scenarios: {len(is_found) - len(missed)} of {len(is_found)} found; "
+                               f"missed: {' '.join(missed) or 'none'}")
 
 
 def properties(night):
@@ -389,8 +422,8 @@ def exhaustive(night: Night) -> None:
                        parse=note_failures, limit_s=2 * 3600)
     pieces = [(f"{layout}-{kind}", functools.partial(play, f"--depth 3 --layout {layout} --persistence {kind}", first_seed))
               for layout in ("ddw", "ddd") for kind in ("none", "snapshot", "everysec", "always")]
-    drawn = f"--random {RANDOM_SEQUENCES // RANDOM_PIECES} --layout ddw --layout ddd"
-    pieces += [(f"random-{number}", functools.partial(play, drawn, first_seed + number)) for number in range(RANDOM_PIECES)]
+    random = f"--random {RANDOM_SEQUENCES // RANDOM_PIECES} --layout ddw --layout ddd"
+    pieces += [(f"random-{number}", functools.partial(play, random, first_seed + number)) for number in range(RANDOM_PIECES)]
     night.do("exhaustive", pieces, SHARES["exhaustive"])
 
 
@@ -410,18 +443,37 @@ def mutants(night: Night, folder: str) -> None:
     night.do("mutants", [("guards", play)], SHARES["mutants"])
 
 
+def check_marks(night: Night) -> None:
+    """Checks the marks that explore has reached in all sessions of this commit."""
+    tally = night.done.marks
+    report = cover_marks.check(tally, cover_marks.listed(tree.ROOT))
+    night.run.notes += [f"FIGURE {note}" for note in report.notes]
+    night.done.found += [f"marks: {problem}" for problem in report.problems]
+    if report.problems or tally.is_enough():
+        night.run.check("explore reaches every mark that is not listed", lambda _: report.problems)
+    if not tally.is_enough():
+        night.leave_out("unreached marks", f"this commit has {tally.scenarios} of the {cover_marks.SCENARIOS_MIN} scenarios that they need")
+
+
 def explore(night, folder):
     if not night.builds("explore", "release", "norn-sim", releases=True):
         return
-    if night.left_s() < 1:
-        night.leave_out("explore", "the time is up")
-        return
+    length_s = max(night.left_s(), EXPLORE_SHARE_MIN * night.length_s, 1)
     night.choose_jobs()
     first = int(time.time()) * 1000  # no machine plays a thousand stories a second
-    night.run.step(f"norn-sim explore for {night.left_s():.0f} s, {night.run.jobs} jobs",
-                   ["build/release/norn-sim", "explore", "--for", f"{night.left_s():.0f}s", "--seeds", f"{first}..{2 * first}",
+    def note(code: int, output: str) -> tuple[int, int]:
+        if tally := cover_marks.parse(output):
+            night.done.marks.add(tally)
+            night.done.save()
+        else:
+            night.run.fail("norn-sim explore printed no counts of marks")
+        return note_explored(night, code, output)
+    night.run.step(f"norn-sim explore for {length_s:.0f} s, {night.run.jobs} jobs",
+                   ["build/release/norn-sim", "explore", "--for", f"{length_s:.0f}s", "--seeds", f"{first}..{2 * first}",
                     "--jobs", str(night.run.jobs), "--out", os.path.join(folder, "explored")],
-                   parse=functools.partial(note_explored, night), limit_s=night.left_s() + 3600)
+                   parse=note, limit_s=length_s + 3600)
+    if night.done.marks.counts:
+        check_marks(night)
 
 
 def parse_arguments():
@@ -449,6 +501,7 @@ def main():
         "tools": lambda _: tools(night),
         "arm64": lambda _: emulated(night, SHARES["arm64"] if "explore" in chosen else 1),
         "plants": lambda _: plants(night),
+        "drawn": lambda _: drawn(night, SHARES["drawn"] if "explore" in chosen else 1),
         "properties": lambda _: properties(night),
         "fuzz": lambda _: fuzz(night),
         "campaign": lambda _: campaign(night, arguments.out, SHARES["campaign"] if "explore" in chosen else 1, arguments.require_cover,
@@ -461,13 +514,14 @@ def main():
     chosen = [name for name in parts if name in (arguments.only or parts)]
     docs = {"checks": "linters on every file, real processes with both event loops, the thread sanitizer",
             "plants": "the simulator finds every planted mistake", "properties": f"property tests with {PROPERTY_CASES} cases each",
+            "drawn": "which planted bugs explore and the sweep find without their scenarios",
             "fuzz": "each fuzz target from its saved corpus", "campaign": "every story, seed after seed",
             "tools": "Kubernetes, an upgrade of real processes, faults under default settings, the package, a project that uses norn, other servers, whatif beside real clusters",
             "arm64": "cross-compiled, under qemu: the server, the same hashes as on x86, the unit tests of the engine",
             "sweep": "a fault at every protocol step of every operation",
             "exhaustive": f"every sequence of three faults on one shard, and {RANDOM_SEQUENCES:,} random ones",
             "mutants": "how many guards of the distributed code can be disabled before the simulator notices",
-            "explore": "stories that the simulator draws, for the rest of the time"}
+            "explore": "stories that the simulator draws, for the rest of the time; the marks that they reach"}
     for number, name in enumerate(chosen, 1):
         parts[name].__doc__ = docs[name]
         run.stage(number, len(chosen), name, parts[name])

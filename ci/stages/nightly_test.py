@@ -118,6 +118,24 @@ class GoingOn(unittest.TestCase):
                 nightly_run.mutants(night, self.folder.name)
             self.assertEqual((night.run.failed, night.run.notes), (has_defect, ["FIGURE guard mutants: 900 guards, 1% killed"]))
 
+    def test_nights_take_the_planted_bugs_in_turn_and_fail_only_if_ci_plants_does(self):
+        def run_logged(argv, log, *_):
+            tried.append(argv[3])
+            with open(log, "w", encoding="utf-8") as out:
+                out.write(f"{int(argv[3] == 'easy')}/1 found (50%), within 60 CPU seconds each\n")
+            return int(argv[3] == "required")
+        tried, results = [], []
+        self.enterContext(mock.patch("steps._run_logged", run_logged))
+        self.enterContext(mock.patch("nightly_run.planted_bugs", return_value=["easy", "hard", "required"]))
+        self.enterContext(mock.patch("time.monotonic", lambda: 60 * len(tried)))
+        for commit in "ab":
+            night = self.night(commit, length_s=100)
+            night.builds = lambda *_, **__: True
+            nightly_run.drawn(night, 1)
+            results.append((night.run.failed, night.run.notes[0].split(": ", 1)[1]))
+        self.assertEqual(tried, ["easy", "hard", "required", "easy"])
+        self.assertEqual(results, [(0, "1 of 2 found; missed: hard"), (1, "1 of 2 found; missed: required")])
+
     def test_without_time_nothing_begins(self):
         night = self.night("a", length_s=0)
         night.do("fuzz", [("x", lambda: self.fail("begun"))], 1)

@@ -90,8 +90,8 @@ def parse_arguments():
     parser.add_argument("--sample", dest="only", action="store_const", const=list(SAMPLE), help="try one cheap mistake of each kind")
     parser.add_argument("--simulator", metavar="PATH", help="a norn-sim with planted mistakes (default: build the preset plants)")
     parser.add_argument("--drawn", type=float, nargs="?", const=60, metavar="CPU_SECONDS",
-                        help="without their scenarios: which bugs of the cluster and of replication explore and the sweep find, "
-                             "within so many CPU seconds each (default 60)")
+                        help="without their scenarios: which bugs explore and the sweep find, within so many CPU seconds each "
+                             "(default 60). All bugs take hours; `ci/nightly --only drawn --for 1h` tries those that have waited longest")
     return parser.parse_args()
 
 
@@ -105,7 +105,7 @@ def main():
     if unknown:
         sys.exit(f"ci/plants: no such mistake: {', '.join(sorted(unknown))}")
     if arguments.drawn is not None:
-        plants = arguments.only or drawn_plants.of_cluster([story.plant for story in stories])
+        plants = arguments.only or [story.plant for story in stories]
         sys.exit(drawn_plants.report(simulator, plants, arguments.drawn, arguments.jobs))
     stories = [story for story in stories if not arguments.only or story.plant in arguments.only]
     for story in stories:
