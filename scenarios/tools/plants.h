@@ -11,7 +11,7 @@
 namespace norn::scenarios {
 
 // A row of plant_table.h. `scenario`: a file, or the words of `norn-sim failover`, where nodes are too many to be played
-// whole. "": no story tells it yet, which ci/plants says.
+// whole. "": no scenario finds it, which ci/plants says; the row names the unit test that does.
 struct PlantStory {
   std::string_view id;
   std::string_view scenario;
@@ -26,7 +26,7 @@ inline constexpr std::array<PlantStory, kPlants.size()> kPlantStories = {{
     {"B03", "scenarios/cluster/takeover_ties.toml", "ties_go_to_data", 8},
     {"B06", "scenarios/cluster/old_nodes_two_at_once.toml", "bounded_outage"},
     {"B11", "scenarios/cluster/bumped_epochs.toml", "bounded_outage or replicas_converge", 12},
-    {"B12", "scenarios/cluster/old_nodes_only.toml", "verdicts_told"},
+    {"B12", "", ""},  // member_verdicts_test.cc
     {"B21", "failover --shards 50 --old-bus --patience-ms 6000", "over_in_time"},
     {"B27", "scenarios/cluster/bumped_epochs.toml", "one_claimant"},
     {"B28", "scenarios/cluster/late_claims.toml", "backed_promotions or views_converge", 28},
@@ -277,7 +277,7 @@ inline constexpr std::array<PlantStory, kPlants.size()> kPlantStories = {{
     {"served-first", "scenarios/production/contention.toml", "copies_equal"},
     {"served-late", "scenarios/production/contention.toml", "crash or connection or replies_true"},
     {"B51-cluster", "scenarios/cluster/split_brain.toml", "waited_survives"},
-    {"half-verdict", "scenarios/cluster/rolling_partitions.toml", "fail_by_quorum"},
+    {"half-verdict", "", ""},  // member_verdicts_test.cc
     {"long-lease", "scenarios/cluster/paused_primary.toml", "one_writer"},
     {"votes-twice", "scenarios/cluster/reparented_logs.toml", "vote_once", 96},
     {"old-data-wins", "scenarios/regress/old-data-wins.script.toml", "no_resurrection"},

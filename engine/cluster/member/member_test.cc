@@ -615,7 +615,7 @@ TEST(Member, APrimaryWhoseLogHasItsDataSaysSo) {
   EXPECT_GT(room.Of(4).file_versions().now, version);
 }
 
-// fail_by_quorum: a verdict of an earlier life is no evidence.
+// A verdict of an earlier life is no evidence.
 TEST(Member, ARestartedNodeDoesNotRepeatOldVerdicts) {
   MemberRoom room(6);
   room.Form(3);

@@ -35,7 +35,7 @@
 //              has died in a load stays a suspect while it loads again, for the sake of a replica that does not hear it.
 //              A node that itself tells of a term which it has begun since is up at once: no failover of that term is under way.
 //
-//   F1  kFailed is set by a quorum of suspicions inside the window, or by a FAIL of a known node (fail_by_quorum).
+//   F1  kFailed is set by a quorum of suspicions inside the window, or by a FAIL of a known node.
 //   F2  Reports are counted only from nodes that vote when the count is taken; this node's own counts if it votes.
 //   F3  A report lives more than one node timeout and at most two.
 //

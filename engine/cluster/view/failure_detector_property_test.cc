@@ -1,5 +1,5 @@
 // Several detectors that ping each other while nodes die, pause and are cut off from each other. Safety: a node declares a
-// failure only when a quorum suspected it within two timeouts (fail_by_quorum), whatever the network does. Liveness: who is dead is
+// failure only when a quorum suspected it within two timeouts (F1), whatever the network does. Liveness: who is dead is
 // failed everywhere soon after the rest can talk, and who is alive is up.
 
 #include <gtest/gtest.h>

@@ -70,8 +70,6 @@ constinit const std::array<CheckRow, kCheckCount> kChecks = {{
     {CheckId::kBestPromotions, "best_promotions", scope::kEveryCluster,
      "no eligible replica that the new primary could reach had more data; what a primary "
      "held back during a manual failover, its successor has"},
-    {CheckId::kFailByQuorum, "fail_by_quorum", scope::kEveryCluster,
-     "a node is declared failed only while a quorum of voters suspects it"},
     {CheckId::kOneWriter, "one_writer", scope::kEveryCluster,
      "at no instant can two nodes accept writes for one slot, and none did"},
     {CheckId::kOneOrder, "one_order", scope::kCluster | scope::kSteps,
@@ -107,8 +105,6 @@ constinit const std::array<CheckRow, kCheckCount> kChecks = {{
      "without faults, the keys of a moved slot are only in the shard that owns it"},
     {CheckId::kNoneRefused, "none_refused", scope::kCluster,
      "without faults, a manual failover delays clients but refuses no command"},
-    {CheckId::kVerdictsTold, "verdicts_told", scope::kEveryCluster,
-     "with a healthy network, the first node to declare a failure informs all others"},
     {CheckId::kServiceLevel, "service_level", scope::kCluster,
      "the share of requests that [ending] requires is answered correctly and in time, "
      "faults or not"},

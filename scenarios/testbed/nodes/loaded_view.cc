@@ -90,10 +90,6 @@ const LoadedView::Copy& LoadedView::Read() const {
   for (const cluster::SlotRange& range : RangesOf(view.held, view.held_ranges)) {
     copy_.held.SetRange(range);
   }
-  copy_.linked_to.clear();
-  for (uint64_t i = 0; i < view.link_count; ++i) {
-    copy_.linked_to.push_back(IdOf<cluster::NodeId>(view.linked_to[i]));
-  }
   return copy_;
 }
 

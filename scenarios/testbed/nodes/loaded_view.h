@@ -35,7 +35,6 @@ class LoadedView final : public NodeView {
   const std::map<SlotId, cluster::NodeId>& migrating() const override { return Read().migrating; }
   const std::map<SlotId, cluster::NodeId>& importing() const override { return Read().importing; }
   const cluster::SlotSet& held() const override { return Read().held; }
-  std::vector<cluster::NodeId> LinkedTo() const override { return Read().linked_to; }
   const std::map<cluster::ClusterShardId, cluster::ShardPromise>& promises() const override {
     return Read().promises;
   }
@@ -70,7 +69,6 @@ class LoadedView final : public NodeView {
     std::map<SlotId, cluster::NodeId> migrating;
     std::map<SlotId, cluster::NodeId> importing;
     cluster::SlotSet held;
-    std::vector<cluster::NodeId> linked_to;
     std::map<cluster::ClusterShardId, cluster::SyncSet> sets;
   };
 

@@ -41,14 +41,6 @@ const std::map<SlotId, cluster::NodeId>& MemberView::importing() const {
 }
 const cluster::SlotSet& MemberView::held() const { return member_.slots().held(); }
 
-std::vector<cluster::NodeId> MemberView::LinkedTo() const {
-  std::vector<cluster::NodeId> nodes;
-  for (const cluster::LinkRow& link : member_.report().Links()) {
-    if (link.outgoing) nodes.push_back(link.node);
-  }
-  return nodes;
-}
-
 const std::map<cluster::ClusterShardId, cluster::ShardPromise>& MemberView::promises() const {
   return member_.election().record().promises;
 }

@@ -46,8 +46,6 @@ class NodeView {
   virtual const std::map<SlotId, cluster::NodeId>& migrating() const = 0;
   virtual const std::map<SlotId, cluster::NodeId>& importing() const = 0;
   virtual const cluster::SlotSet& held() const = 0;  // for a move in one piece
-  // Whom it has a link of its own to.
-  virtual std::vector<cluster::NodeId> LinkedTo() const = 0;
 
   // ---- what it promised, and may do ----
   virtual const std::map<cluster::ClusterShardId, cluster::ShardPromise>& promises() const = 0;
@@ -96,7 +94,6 @@ class MemberView final : public NodeView {
   const std::map<SlotId, cluster::NodeId>& migrating() const override;
   const std::map<SlotId, cluster::NodeId>& importing() const override;
   const cluster::SlotSet& held() const override;
-  std::vector<cluster::NodeId> LinkedTo() const override;
   const std::map<cluster::ClusterShardId, cluster::ShardPromise>& promises() const override;
   const std::map<cluster::ClusterShardId, uint64_t>& reigns() const override;
   bool paused() const override;

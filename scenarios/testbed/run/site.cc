@@ -180,16 +180,12 @@ void Site::Outside(const std::function<void()>& call) {
 void Site::Kill(size_t node) {
   Outside([&] {
     if (MayReload(*this, node) && host(node).node()->state() == sim::NodeState::kDown) return;
-    run_.observer().NoteSuspicions(static_cast<NodeNumber>(node));
     host(node).Crash({.host_alive = true, .unsynced = sim::UnsyncedFate::kAll});
   });
 }
 
 void Site::CutPower(size_t node) {
-  Outside([&] {
-    run_.observer().NoteSuspicions(static_cast<NodeNumber>(node));
-    host(node).Crash({.host_alive = true, .unsynced = sim::UnsyncedFate::kNone});
-  });
+  Outside([&] { host(node).Crash({.host_alive = true, .unsynced = sim::UnsyncedFate::kNone}); });
 }
 
 bool Site::Terminate(size_t node) {

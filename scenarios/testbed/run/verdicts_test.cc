@@ -92,8 +92,8 @@ drill.kind = "empty_primaries")",
   RunResult result = RunWithFailure(scenario, std::nullopt);
   EXPECT_TRUE(result.passed()) << result.message;
   using enum CheckId;
-  for (const CheckId id : {kVoteOnce, kBackedPromotions, kFailByQuorum, kDecisionsReplay,
-                           kContinueAlongHistory, kInnerRules}) {
+  for (const CheckId id :
+       {kVoteOnce, kBackedPromotions, kDecisionsReplay, kContinueAlongHistory, kInnerRules}) {
     EXPECT_GT(At(result.checks, id).examined, 0U) << kChecks[static_cast<size_t>(id)].name;
   }
 }
@@ -117,9 +117,8 @@ TEST(Verdicts, TheClusterCheckersCountInTheTalliesOfARunWithSteps) {
   using enum CheckId;
   for (const CheckId id :
        {kOneClaimant, kEpochsNeverFall, kVoteOnce, kBackedPromotions, kCopiedPromotions,
-        kBestPromotions, kFailByQuorum, kOneWriter, kOneOrder, kLossModel, kNoResurrection,
-        kForgottenStays, kVerdictsTold, kFewElections, kDecisionsReplay, kBoundedOutage,
-        kContinueAlongHistory}) {
+        kBestPromotions, kOneWriter, kOneOrder, kLossModel, kNoResurrection, kForgottenStays,
+        kFewElections, kDecisionsReplay, kBoundedOutage, kContinueAlongHistory}) {
     EXPECT_GT(At(result.checks, id).examined, 0U) << kChecks[static_cast<size_t>(id)].name;
   }
 }

@@ -149,9 +149,6 @@ bool HasOccasion(CheckId check, const Scenario& scenario) {
   const bool hands_over = cluster.failover_every_ns.high > 0;
   const bool primaries_die = scenario.HasFault(FaultKind::kKPrimaries);
   switch (check) {
-    case CheckId::kFailByQuorum:
-    case CheckId::kVerdictsTold:
-      return primaries_die;
     case CheckId::kBackedPromotions:
     case CheckId::kCopiedPromotions:
     case CheckId::kBestPromotions:

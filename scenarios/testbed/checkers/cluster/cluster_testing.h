@@ -37,7 +37,6 @@ class PosedView final : public NodeView {
   const std::map<SlotId, cluster::NodeId>& migrating() const override { return open_; }
   const std::map<SlotId, cluster::NodeId>& importing() const override { return open_; }
   const cluster::SlotSet& held() const override { return held_; }
-  std::vector<cluster::NodeId> LinkedTo() const override { return {}; }
   const std::map<cluster::ClusterShardId, cluster::ShardPromise>& promises() const override {
     return promises_;
   }

@@ -9,7 +9,6 @@
 namespace norn::scenarios {
 namespace {
 
-constexpr int64_t kSuspicionsEveryNs = 1'000'000;
 constexpr int64_t kDataEveryNs = 10'000'000;
 // News over slower links may come too late for an election.
 constexpr Duration kPromptLink = Duration::Millis(10);
@@ -29,15 +28,11 @@ Observer::Observer(sim::World& world, std::vector<ServerHost*> hosts, std::vecto
       backed_promotions_(seen_, vote_once_, tallies),
       one_writer_(seen_, disruptions_, tallies),
       ties_go_to_data_(seen_, tallies),
-      fail_by_quorum_(seen_, tallies),
-      verdicts_told_(seen_, data_, tallies),
       outages_(bounds, disruptions_, tallies),
       availability_(seen_, std::move(watched), disruptions_, outages_) {}
 
 bool Observer::NeedsPolling(const Scenario& scenario) {
-  return IsEnforced(CheckId::kFailByQuorum, scenario) ||
-         IsEnforced(CheckId::kVerdictsTold, scenario) ||
-         IsEnforced(CheckId::kBestPromotions, scenario);
+  return IsEnforced(CheckId::kBestPromotions, scenario);
 }
 
 WriteChecker& Observer::CheckWrites(const WriteChecker::Settings& settings,
@@ -77,8 +72,6 @@ Disruption& Observer::Begin(size_t node, Costs costs) {
                                            .led = view == nullptr || view->self().owns_slots(),
                                            .shard = seen_[static_cast<NodeNumber>(node)].shard});
   if (takeovers_) takeovers_->BeforeDisruption();
-  // NoticeDeaths comes too late to see what the node suspected last.
-  if (disruption.Has(cost::kDeath)) SeeSuspicions(static_cast<NodeNumber>(node));
   return disruption;
 }
 
@@ -118,22 +111,13 @@ void Observer::Look() {
   if (!rivals_.empty()) one_writer_.Judge(returned_.ForOneWriter(rivals_));
   if (takeovers_) takeovers_->Look();
   if (writes_) writes_->CheckNewReads();
-  const int64_t now_ns = seen_.now_ns();
-  if (polls_ && now_ns >= data_at_ns_) SeeData();
+  if (polls_ && seen_.now_ns() >= data_at_ns_) SeeData();
   availability_.Look();
-  if (!polls_) return;
-  if (now_ns < suspicions_at_ns_ && !fail_by_quorum_.has_pending()) return;
-  suspicions_at_ns_ = now_ns + kSuspicionsEveryNs;
-  for (NodeNumber by = 0; by < seen_.size(); ++by) SeeSuspicions(by);
-  fail_by_quorum_.JudgePending();
 }
 
-// A node that adopts the verdict of another logs other words.
 void Observer::Hear(NodeNumber node, std::string_view line) {
   if (line.starts_with("Starting a full synchronization")) ++full_copies_;
   if (line.starts_with("Node configuration loaded")) availability_.Returned(node);
-  // Its last messages may report a new suspicion, and it is gone before the next regular look.
-  if (line.ends_with("ready to exit, bye bye...")) suspicions_at_ns_ = 0;
   if (line.ends_with("(sync-unclean-recovery).")) {
     commands_.Sent(node, {"CLUSTER", "FAILOVER", "FORCE"});
     MayLackWrites(node);
@@ -156,25 +140,9 @@ void Observer::Hear(NodeNumber node, std::string_view line) {
   copies_.Hear(node, line);
   if (takeovers_ && node < seen_.size()) takeovers_->Hear(node, line);
   vote_once_.Hear(node, line);
-  constexpr std::string_view kMarks = "Marking node ";
-  constexpr std::string_view kClears = "Clear FAIL state for node ";
-  const bool clears = line.starts_with(kClears);
-  const bool marks = line.starts_with(kMarks) && line.find("quorum reached") != line.npos;
-  if (!clears && !marks) return;
-  const size_t begin = clears ? kClears.size() : kMarks.size();
-  const auto id = cluster::NodeId::Parse(line.substr(begin, cluster::kNodeIdChars));
-  if (!id) return;
-  if (clears) {
-    fail_by_quorum_.Cleared(node, *id);
-    verdicts_told_.Cleared(*id);
-    return;
-  }
-  fail_by_quorum_.Declared(node, *id);
-  verdicts_told_.Declared(node, *id);
 }
 
 void Observer::Died(NodeNumber node, FilesKeep files) {
-  SeeSuspicions(node);  // it may have told those that began since the last look
   constexpr Duration kSaveTime = Duration::Millis(20);
   const auto may_be_pause = [&](const Disruption& one) {
     const Instant lately = Instant{seen_.now_ns()} - kSaveTime;
@@ -185,7 +153,6 @@ void Observer::Died(NodeNumber node, FilesKeep files) {
   reigns_.Ends(node, seen_.now_ns());
   forgotten_stays_.Died(node);
   best_promotions_.Died(node);
-  verdicts_told_.Cleared(seen_[node].id);
   ties_go_to_data_.Died(node);
   availability_.Died(node, files);
   copies_.Died(node);
@@ -237,7 +204,6 @@ void Observer::SeePromotion(const Sighting& winner) {
 void Observer::SeeData() {
   const int64_t now_ns = seen_.now_ns();
   data_at_ns_ = now_ns + kDataEveryNs;
-  fail_by_quorum_.SeeLinks();
   for (NodeNumber i = 0; i < seen_.size(); ++i) {
     for (NodeNumber other = 0; other < i; ++other) {
       if (!seen_.Reaches(other, i, kPromptLink)) data_.Apart(other, i, now_ns);
@@ -253,17 +219,6 @@ void Observer::SeeData() {
                       !copies_.HasOthersData(i, self.shard);
     data_.See(i, seen_.host(i).data(), {self.history.reign, able, !self.is_primary()}, now_ns);
   }
-}
-
-// A node reports its suspicions while it still loads its data.
-void Observer::SeeSuspicions(NodeNumber by) {
-  const ServerHost& host = seen_.host(by);
-  const bool is_up = host.server() != nullptr && host.node()->state() != sim::NodeState::kDown;
-  const NodeView* const view = is_up ? host.server()->view() : nullptr;
-  if (is_up && view == nullptr && host.release() != kThisRelease) fail_by_quorum_.SeeHidden(by);
-  if (view == nullptr) return;
-  fail_by_quorum_.See(by, *view);
-  verdicts_told_.See(*view);
 }
 
 }  // namespace norn::scenarios

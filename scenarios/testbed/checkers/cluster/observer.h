@@ -2,7 +2,7 @@
 // Sees into all nodes of a cluster between steps, as no node can, and feeds the checks of what must be true of all of them at once.
 // Judges nothing itself. Keeps the disruptions and the terms of the run.
 //
-// The checks see a node when it has changed (seen_cluster.h); suspicions, which change nothing that it saves, once a millisecond.
+// The checks see a node when it has changed (seen_cluster.h), and its data every 10 ms.
 
 #include <cstdint>
 #include <optional>
@@ -24,7 +24,6 @@
 #include "scenarios/testbed/checkers/cluster/rivals.h"
 #include "scenarios/testbed/checkers/cluster/seen_cluster.h"
 #include "scenarios/testbed/checkers/cluster/takeover_tracker.h"
-#include "scenarios/testbed/checkers/cluster/verdicts.h"
 #include "scenarios/testbed/checkers/cluster/vote_once.h"
 #include "scenarios/testbed/checkers/cluster/write_checker.h"
 #include "scenarios/testbed/checkers/history/reigns.h"
@@ -84,8 +83,6 @@ class Observer {
   // The node answered a client with that error.
   void Refused(NodeNumber by, const std::string& error) { availability_.Refused(by, error); }
 
-  // The node is about to be killed, and Died comes too late to see whom it suspects.
-  void NoteSuspicions(NodeNumber node) { SeeSuspicions(node); }
   // As WriteChecker::CheckTerms.
   WriteFate CheckTerms(Costs exempting);
 
@@ -119,7 +116,6 @@ class Observer {
   void See(const Sighting& sighting);
   void SeePromotion(const Sighting& winner);
   void SeeData();
-  void SeeSuspicions(NodeNumber by);
 
   Disruptions disruptions_;
   SeenCluster seen_;
@@ -133,7 +129,6 @@ class Observer {
   Rivals rivals_;
   bool polls_ = true;
   int64_t data_at_ns_ = 0;
-  int64_t suspicions_at_ns_ = 0;
   uint64_t promotions_ = 0;
   uint64_t changes_ = 0;
   uint64_t full_copies_ = 0;
@@ -147,8 +142,6 @@ class Observer {
   BackedPromotions backed_promotions_;
   OneWriter one_writer_;
   TiesGoToData ties_go_to_data_;
-  FailByQuorum fail_by_quorum_;
-  VerdictsTold verdicts_told_;
   OutageChecker outages_;
   Availability availability_;
   std::optional<WriteChecker> writes_;

@@ -229,12 +229,6 @@ bool SeenCluster::HasHalfOpen(NodeNumber one, NodeNumber other) const {
   return world_.fabric().HasHalfOpen(hosts_[one]->node()->index(), hosts_[other]->node()->index());
 }
 
-bool SeenCluster::WasCorrupted(NodeNumber from, NodeNumber to) const {
-  const sim::LinkCounters& counters =
-      world_.fabric().CountersOf(hosts_[from]->node()->index(), hosts_[to]->node()->index());
-  return counters.corrupted > 0;
-}
-
 uint64_t SeenCluster::SavedVersion(NodeNumber node, const NodeView& view) const {
   const bool is_hidden = hosts_[node]->release() != kThisRelease;
   return is_hidden && hosts_[node]->disk().counters().slowed > 0 ? 0 : view.saved_version();

@@ -103,8 +103,6 @@ class SeenCluster {
   // Tells whether the link's bandwidth is too low to bring the replica what it lacks within that time.
   bool LacksBandwidth(NodeNumber replica, NodeNumber primary, Duration within) const;
   bool HasHalfOpen(NodeNumber one, NodeNumber other) const;
-  // Tells whether a bit has flipped in that direction.
-  bool WasCorrupted(NodeNumber from, NodeNumber to) const;
   // Tells whether the node has just started, and may have died before it saved or told what it came to at `since_ns`.
   bool MayForget(const Sighting& sighting, int64_t since_ns) const;
   // Returns the latest file version that is known to be on disk. Another release's engine does not tell, so on a slowed disk none is.

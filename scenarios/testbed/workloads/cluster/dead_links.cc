@@ -111,7 +111,6 @@ class DeadLinksDrill {
   // The old address is silent, as that of a pod that was moved.
   void MovePrimary() {
     site_.Outside([this] {
-      site_.run().observer().NoteSuspicions(static_cast<NodeNumber>(primary_));
       site_.host(primary_).Crash({.host_alive = false, .unsynced = sim::UnsyncedFate::kAll});
       site_.world().Readdress(site_.host(primary_).node(), "10.9.0.1");
     });

@@ -120,7 +120,6 @@ class SurvivalDrill {
       for (const size_t listed : loss.nodes) {
         const size_t node = NodeAtAddress(site_, status.nodes[listed].name).value();
         lost_.insert(node);
-        site_.run().observer().NoteSuspicions(static_cast<NodeNumber>(node));
         site_.host(node).Crash({.host_alive = host_alive, .unsynced = sim::UnsyncedFate::kAll});
       }
     });
