@@ -22,7 +22,7 @@ import tree
 
 # The sum of each list's counts. Lower it when you remove a line.
 SIZES = {
-    "ci/checks/lint_old.txt": 969,
+    "ci/checks/lint_old.txt": 966,
     "ci/checks/plants_old.txt": 112,
 }
 

@@ -297,7 +297,7 @@ inline constexpr std::array<PlantStory, kPlants.size()> kPlantStories = {{
     {"dictionary-freed-early", "scenarios/production/compressed_copies.toml", "crash"},
     {"expired-shown", "scenarios/replication/links.toml", "expired_never_seen"},
     {"one-shard-size", "scenarios/smoke.toml", "model_equality"},
-    {"getdel-keeps", "scenarios/sequential_model.toml", "exact_model"},
+    {"getdel-keeps", "scenarios/sequential_model.toml", "linearizability"},
     {"replies-twice", "scenarios/sequential_model.toml", "no_extra_reply"},
     {"elastic-release-early", "scenarios/elastic/there_and_back.toml", "replies_true"},
     {"elastic-no-hysteresis", "scenarios/elastic/busy.toml", "options_hold"},

@@ -7,10 +7,9 @@
 namespace norn::scenarios {
 
 using CheckerFactory = std::unique_ptr<Checker>(const CheckerContext&);
-CheckerFactory MakeExactModelChecker, MakeLinearizabilityChecker, MakeResumeChecker,
-    MakeFewElectionsChecker, MakeDecisionsReplayChecker, MakeInnerRulesChecker,
-    MakeShortTurnsChecker, MakeMovedKeysChecker, MakePositionChecker, MakeBestRecoversChecker,
-    MakeLastCopyChecker, MakeShardRecoversChecker;
+CheckerFactory MakeLinearizabilityChecker, MakeResumeChecker, MakeFewElectionsChecker,
+    MakeDecisionsReplayChecker, MakeInnerRulesChecker, MakeShortTurnsChecker, MakeMovedKeysChecker,
+    MakePositionChecker, MakeBestRecoversChecker, MakeLastCopyChecker, MakeShardRecoversChecker;
 
 constinit const std::array<CheckRow, kCheckCount> kChecks = {{
     {CheckId::kNoExtraReply, "no_extra_reply", scope::kStandalone,
@@ -19,9 +18,6 @@ constinit const std::array<CheckRow, kCheckCount> kChecks = {{
      "replies arrive in the order of the commands: each unique token returns to where it was sent"},
     {CheckId::kConnection, "connection", scope::kStandalone | scope::kSteps | scope::kDrill,
      "without faults no connection closes and no command exceeds its timeout"},
-    {CheckId::kExactModel, "exact_model", scope::kStandalone,
-     "one client, no faults: every reply equals the reference keyspace's, byte for byte",
-     MakeExactModelChecker, kNoFaults},
     {CheckId::kLinearizability, "linearizability", scope::kStandalone,
      "the replies have an order that the reference keyspace allows, in every group of keys",
      MakeLinearizabilityChecker},

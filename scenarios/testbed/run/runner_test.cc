@@ -60,7 +60,7 @@ lasts = ["10ms", "100ms"]
 constexpr const char* kLone = R"(
 name = "lone"
 duration = "2s"
-checks = ["exact_model", "linearizability", "reply_order", "no_extra_reply", "model_equality", "connection"]
+checks = ["linearizability", "reply_order", "no_extra_reply", "model_equality", "connection"]
 [clients]
 count = 1
 think_time = ["0s", "5ms"]
@@ -140,7 +140,8 @@ TEST(Runner, HonestLoneClientEqualsTheModel) {
   for (uint64_t seed = 1; seed <= 10; ++seed) {
     const RunResult result = RunOne(kLone, Mistake::kNone, seed);
     ASSERT_EQ(result.failed_check, "") << seed << ": " << result.message;
-    EXPECT_GT(At(const_cast<CheckTallies&>(result.checks), CheckId::kExactModel).examined, 100u);
+    EXPECT_GT(At(const_cast<CheckTallies&>(result.checks), CheckId::kLinearizability).examined,
+              100u);
   }
 }
 
@@ -163,7 +164,7 @@ TEST(Runner, EveryMistakeIsFound) {
   EXPECT_EQ(CheckThatFails(kCrowd, Mistake::kNeverExpires), "linearizability");
   EXPECT_EQ(CheckThatFails(faulty, Mistake::kSurvivesCrash), "linearizability");
   EXPECT_EQ(CheckThatFails(kCrowd, Mistake::kSwappedReplies), "reply_order");
-  EXPECT_EQ(CheckThatFails(kLone, Mistake::kWrongByte), "exact_model");
+  EXPECT_EQ(CheckThatFails(kLone, Mistake::kWrongByte), "linearizability");
   EXPECT_EQ(CheckThatFails(kLone, Mistake::kClosesEarly), "connection");
   EXPECT_EQ(CheckThatFails(kCrowd, Mistake::kExits), "exit");
 }
@@ -176,8 +177,8 @@ std::string Only(const std::string& toml, const std::string& check) {
 }
 
 TEST(Runner, EachCheckAloneFindsItsMistake) {
-  EXPECT_EQ(CheckThatFails(Only(kLone, "exact_model"), Mistake::kWrongByte), "exact_model");
-  EXPECT_EQ(CheckThatFails(Only(kLone, "exact_model"), Mistake::kStaleRead), "exact_model");
+  EXPECT_EQ(CheckThatFails(Only(kLone, "linearizability"), Mistake::kWrongByte), "linearizability");
+  EXPECT_EQ(CheckThatFails(Only(kLone, "linearizability"), Mistake::kStaleRead), "linearizability");
   EXPECT_EQ(CheckThatFails(Only(kLone, "connection"), Mistake::kClosesEarly), "connection");
   EXPECT_EQ(CheckThatFails(Only(kLone, "connection"), Mistake::kHangs), "connection");
   EXPECT_EQ(CheckThatFails(Only(kCrowd, "model_equality"), Mistake::kScanOmits), "model_equality");

@@ -18,7 +18,6 @@ bool CanJudgeNodes(CheckId check, const Scenario& scenario) {
   const bool replicates = scenario.node.replicas.high > 0;
   switch (check) {
     case CheckId::kConnection:
-    case CheckId::kExactModel:
     case CheckId::kLinearizability:
     case CheckId::kModelEquality:
       return !keeps_data && !replicates;

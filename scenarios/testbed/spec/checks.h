@@ -15,7 +15,6 @@ enum class CheckId : uint8_t {
   kNoExtraReply,
   kReplyOrder,
   kConnection,
-  kExactModel,
   kLinearizability,
   kModelEquality,
   kStartOrReason,

@@ -540,13 +540,9 @@ std::string Contradiction(const Scenario& scenario) {
     return "workload: clients need at least one weight above 0";
   }
   const bool any_fault = FirstFaultOutside(kNoFaults, scenario) != nullptr;
-  const std::string lone = std::string(kChecks[static_cast<size_t>(CheckId::kExactModel)].name);
-  if (scenario.Checks(lone) && scenario.clients.count.high != 1) {
-    return "checks: exact_model needs clients.count = 1 and no faults";
-  }
   if (scenario.weights[static_cast<size_t>(Family::kTyped)] > 0 ||
       scenario.weights[static_cast<size_t>(Family::kScript)] > 0) {
-    for (const char* check : {"linearizability", "exact_model", "model_equality"}) {
+    for (const char* check : {"linearizability", "model_equality"}) {
       if (scenario.Checks(check)) {
         return fmt::format(
             "checks: {} knows strings only, workload.typed and workload.script write other types",
@@ -556,7 +552,7 @@ std::string Contradiction(const Scenario& scenario) {
   }
   const std::string calm = std::string(kChecks[static_cast<size_t>(CheckId::kConnection)].name);
   if (scenario.Checks("durable_prefix")) {
-    for (const char* other : {"linearizability", "exact_model", "model_equality"}) {
+    for (const char* other : {"linearizability", "model_equality"}) {
       if (scenario.Checks(other)) {
         return fmt::format("checks: {} is for a node that restarts empty, durable_prefix is not",
                            other);

@@ -49,7 +49,7 @@ TEST(ScenarioFile, ReadsEveryForm) {
   EXPECT_EQ(scenario->duration_ns, 1'500'000'000);
   EXPECT_TRUE(scenario->swarm);
   EXPECT_TRUE(scenario->Checks("reply_order"));
-  EXPECT_FALSE(scenario->Checks("exact_model"));
+  EXPECT_FALSE(scenario->Checks("durable_prefix"));
   EXPECT_EQ(scenario->node.threads, (Range{1, 4}));
   ASSERT_EQ(scenario->node.options.size(), 2u);
   EXPECT_EQ(scenario->node.options[0].name, "hz");
@@ -101,8 +101,6 @@ TEST(ScenarioFile, RefusesContradictions) {
   EXPECT_THAT(ErrorOf(ends + "[node]\nreplicas=1\n[replication]\nprimary_ends=true\n"
                              "chained_percent=1\n"),
               HasSubstr("chained_percent must be 0"));
-  EXPECT_THAT(ErrorOf("name=\"x\"\nchecks=[\"exact_model\"]\n[workload]\nread=1\n"),
-              HasSubstr("exact_model needs clients.count = 1"));
   const std::string wrong_clocks =
       "[workload]\nexpiry=1\n[faults.clock_drift]\nevery=\"1s\"\nlasts=\"1s\"\n";
   EXPECT_THAT(ErrorOf("name=\"x\"\nchecks=[\"expired_never_seen\"]\n" + wrong_clocks),

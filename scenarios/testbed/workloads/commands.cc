@@ -147,9 +147,7 @@ class CommandsWorkload final : public Workload {
     return client_nodes_.back();
   }
 
-  bool KeepsHistory() const {
-    return run_.scenario().Checks("linearizability") || run_.scenario().Checks("exact_model");
-  }
+  bool KeepsHistory() const { return run_.scenario().Checks("linearizability"); }
 
   int64_t RotTailBytes() const {
     const Scenario& scenario = run_.scenario();

@@ -168,6 +168,25 @@ TEST(Linearizability, ExpiryIsAWindow) {
   EXPECT_EQ(verdict(200, "$1\r\na\r\n"), Verdict::kViolation);
 }
 
+TEST(Linearizability, ATimeToLiveIsARange) {
+  HistoryBuilder h;
+  h.Add(1, 0, 1, {"SET g0k0 x PX 1000"}, kOk);
+  h.Add(1, 500, 501, {"PTTL g0k0"}, ":500\r\n");
+  h.Add(1, 500, 501, {"TTL g0k0"}, ":1\r\n");
+  EXPECT_EQ(VerdictOf(h), Verdict::kLinearizable);
+  h.history().operations.back().reply = ":3\r\n";
+  EXPECT_EQ(VerdictOf(h), Verdict::kViolation);
+}
+
+TEST(Linearizability, FindsAWrongByteInAnError) {
+  HistoryBuilder h;
+  h.Add(1, 0, 1, {"SET g0k0 x"}, kOk);
+  h.Add(1, 1, 2, {"INCR g0k0"}, "-ERR value is not an integer or out of range\r\n");
+  EXPECT_EQ(VerdictOf(h), Verdict::kLinearizable);
+  h.history().operations.back().reply = "-ERR value is not an integer\r\n";
+  EXPECT_EQ(VerdictOf(h), Verdict::kViolation);
+}
+
 TEST(Linearizability, WhatExpiredStaysGone) {
   HistoryBuilder h;
   h.Add(1, 0, 10, {"SET g0k0 a PX 100"}, kOk);
