@@ -21,10 +21,6 @@ struct Takeover {
   bool counts = true;                // false: it has restarted, and another node leads so far
   std::vector<NodeNumber> former_primaries = {};  // with the node itself if it has restarted
   std::vector<NodeNumber> members = {};           // the other nodes of its shard
-  // Those of them that could have been elected, and reached a quorum at both ends of the election.
-  std::vector<NodeNumber> candidates = {};
-  // Those of them that the node had to wait for, because they were loading their files within its reach.
-  std::vector<NodeNumber> loading = {};
   // The members whose data the node need not await: those that have died in a load before its election, and, if the node has
   // restarted, those that have only a leftover snapshot (cache_shard.h).
   std::vector<NodeNumber> outranked = {};

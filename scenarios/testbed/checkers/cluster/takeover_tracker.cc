@@ -1,8 +1,6 @@
 #include "scenarios/testbed/checkers/cluster/takeover_tracker.h"
 
 #include <algorithm>
-#include <iterator>
-#include <set>
 #include <string>
 
 #include <utility>
@@ -12,12 +10,7 @@
 namespace norn::scenarios {
 namespace {
 
-// News over a slower link may come too late for an election.
-constexpr Duration kElectionLatencyMax = Duration::Millis(10);
 constexpr Duration kFollowingPeriod = Duration::Millis(100);
-// The members of a shard hear of a load within the first time, and wait for one without progress at least for the second.
-constexpr Duration kLoadKnownAfter = Duration::Millis(400);
-constexpr Duration kLoadAwaitedMin = Duration::Seconds(9);
 
 }  // namespace
 
@@ -76,9 +69,6 @@ void TakeoverTracker::Open(NodeNumber node, bool restarted) {
     takeover.members.push_back(other);
     NoteHeld(other);
   }
-  for (const NodeNumber member : takeover.members) {
-    if (IsCandidate(member, takeover)) takeover.candidates.push_back(member);
-  }
   takeover.counts = !restarted || takeover.is_restart();
   record.open = &checker_.Add(std::move(takeover));
   record.elected = false;
@@ -95,10 +85,7 @@ void TakeoverTracker::Look() {
   }
   if (Now() < following_due_at_) return;
   following_due_at_ = Now() + kFollowingPeriod;
-  for (NodeNumber node = 0; node < records_.size(); ++node) {
-    NoteFollowing(node);
-    NoteRecovery(node);
-  }
+  for (NodeNumber node = 0; node < records_.size(); ++node) NoteFollowing(node);
 }
 
 void TakeoverTracker::Hear(NodeNumber node, std::string_view line) {
@@ -131,43 +118,9 @@ void TakeoverTracker::NoteLife(NodeNumber node) {
   if (std::exchange(record.is_down, is_down) == is_down && !has_died) return;
   if (has_died) {
     checker_.stored().NoteEnd(node, host.died_at(), AofPromiseOf(host), host.machine_died());
-    record.died_in_load = !std::exchange(record.has_served, false);
-    record.recovers = true;
-    record.loads_since = Instant::Never();
+    record.has_served = false;
   }
   if (host.Unreliable() || host.disk().UsedBytes() == 0) checker_.stored().Restore(node, {});
-}
-
-void TakeoverTracker::NoteRecovery(NodeNumber node) {
-  NodeRecord& record = records_[node];
-  if (seen_[node].followed_at != Instant::Past() || seen_.ReplicatedPrimaryOf(node))
-    record.recovers = false;
-  const ServerHost& host = seen_.host(node);
-  bool loads = host.node()->state() == sim::NodeState::kRunning && !host.serving() &&
-               host.server() != nullptr && host.server()->view() != nullptr;
-  for (NodeNumber other = 0; loads && other < records_.size(); ++other)
-    loads = seen_[other].shard != seen_[node].shard ||
-            (seen_.Passes(node, other, kElectionLatencyMax) && !seen_.HasHalfOpen(other, node));
-  record.loads_since = loads ? std::min(record.loads_since, Now()) : Instant::Never();
-}
-
-// Y2 of shard_recovery.h: a node that has restarted waits for a member that loads.
-bool TakeoverTracker::MustAwait(NodeNumber member, const Takeover& takeover) const {
-  const NodeRecord& record = records_[member];
-  const ServerHost& host = seen_.host(member);
-  const NodeView& view = *seen_.view(takeover.node);
-  const Instant stood = takeover.is_restart() ? Now() : takeover.began;
-  const auto is_slow = [&](const Disruption& disruption) {
-    return disruption.Overlaps(cost::kOutage, record.loads_since) &&
-           !disruption.Has(cost::kDeath | cost::kStop) &&
-           (disruption.node == member || disruption.node == takeover.node);
-  };
-  return records_[takeover.node].recovers && !takeover.legacy_rules &&
-         view.SyncSetOf(view.self().shard) == nullptr && !host.serving() && !record.died_in_load &&
-         record.loads_since <= stood - kLoadKnownAfter &&
-         record.loads_since >= stood - kLoadAwaitedMin && KeepsFiles(host) &&
-         host.Option("cluster-replica-no-failover") != "yes" &&
-         std::ranges::none_of(disruptions_, is_slow);
 }
 
 void TakeoverTracker::NoteFollowing(NodeNumber node) {
@@ -208,16 +161,10 @@ void TakeoverTracker::Continue(NodeNumber node) {
       takeover.counts = true;
       for (const NodeNumber member : takeover.members) {
         // A restart undoes CONFIG SET, so earlier steps do not decide whether the member's snapshot is a leftover.
-        if (!takeover.is_restart() || !HasLeftoverSnapshot(seen_, Disruptions(), member)) continue;
-        takeover.outranked.push_back(member);
-        std::erase(takeover.candidates, member);
+        if (takeover.is_restart() && HasLeftoverSnapshot(seen_, Disruptions(), member))
+          takeover.outranked.push_back(member);
       }
       takeover.legacy_rules = !seen_.view(node)->electorate().norn_rules;
-      std::erase_if(takeover.candidates,
-                    [&](NodeNumber member) { return !IsCandidate(member, takeover); });
-      std::ranges::copy_if(takeover.members, std::back_inserter(takeover.loading),
-                           [&](NodeNumber member) { return MustAwait(member, takeover); });
-      record.recovers = false;
     }
     const auto is_rival = [this](NodeNumber member) {
       return seen_[member].primary_with_slots && seen_.HoldsLease(member);
@@ -228,24 +175,6 @@ void TakeoverTracker::Continue(NodeNumber node) {
   }
   takeover.ended = Now();
   record.open = nullptr;
-}
-
-bool TakeoverTracker::IsCandidate(NodeNumber node, const Takeover& takeover) const {
-  if (!seen_.Runs(node)) return false;
-  const NodeView& view = *seen_.view(node);
-  const cluster::ClusterNode& self = view.self();
-  if (self.is_primary() || seen_.Declines(node) || !view.electorate().norn_rules) return false;
-  // Voters choose among the members of an in-sync set, whatever the others have.
-  if (view.SyncSetOf(self.shard) != nullptr) return false;
-  if (seen_[node].born_ns > takeover.began.ns - SeenCluster::kToldAfterNs) return false;
-  // A primary that restarts compares its data itself, and waits only briefly for a member that it cannot hear (recovery.md).
-  if (takeover.is_restart() && !seen_.Reaches(node, takeover.node, kElectionLatencyMax))
-    return false;
-  std::set<cluster::NodeId> reached;
-  for (NodeNumber other = 0; other < seen_.size(); ++other) {
-    if (seen_.Reaches(node, other, kElectionLatencyMax)) reached.insert(seen_[other].id);
-  }
-  return view.VotesOf(reached) >= view.electorate().quorum();
 }
 
 // ---- what the nodes hold ----

@@ -42,11 +42,7 @@ class TakeoverTracker {
     Instant undisturbed_since = {};
     uint32_t deaths = 0;
     bool is_down = false;
-    bool has_served = false;    // in this life
-    bool died_in_load = false;  // in the last life
-    bool recovers = false;      // it has restarted, and has neither followed nor led since
-    // Since when it has been loading its files within reach of its shard.
-    Instant loads_since = Instant::Never();
+    bool has_served = false;  // in this life
   };
 
   Instant Now() const { return Instant{seen_.now_ns()}; }
@@ -55,9 +51,6 @@ class TakeoverTracker {
   void Continue(NodeNumber node);
   void NoteFollowing(NodeNumber node);
   void NoteLife(NodeNumber node);
-  void NoteRecovery(NodeNumber node);
-  bool MustAwait(NodeNumber member, const Takeover& takeover) const;
-  bool IsCandidate(NodeNumber node, const Takeover& takeover) const;
 
   void NoteHeld(NodeNumber node);
   void NoteReplicated(NodeNumber primary, NodeNumber replica);

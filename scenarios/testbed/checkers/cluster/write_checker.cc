@@ -435,7 +435,7 @@ bool WriteChecker::WasOverruled(WriteId id) const {
   return std::ranges::any_of(disruptions_, warned) || std::ranges::any_of(takeovers_, overrules);
 }
 
-// W4
+// W3
 bool WriteChecker::MustSurvive(WriteId id) const {
   const std::optional<size_t> fault = StateOf(id).replicated_before;
   if (history_.Write(id).outcome != Outcome::kAcked || !fault) return false;
@@ -530,7 +530,6 @@ std::string_view WriteChecker::WhyLostAt(const Takeover& takeover, WriteId id) c
       !members_.WasNotBetween(takeover.node, SlotOf(id), SentAt(id), takeover.ended)) {
     return "";
   }
-  if (!forced && BetterReplicaHad(takeover, id)) return "";
   const std::string_view reason = WhyLacking(takeover, id);
   return reason == "no-copy" && AnotherKeeps(takeover, id) ? "" : reason;
 }
@@ -586,28 +585,6 @@ std::string_view WriteChecker::WhyLacking(const Takeover& takeover, WriteId id) 
   }
   // A replica may have dropped its data for a full sync.
   return reason.empty() && takeover.was_empty ? "no-copy" : reason;
-}
-
-// W3. An election counts only if nothing was slow during it, and no link or candidate came or went.
-bool WriteChecker::BetterReplicaHad(const Takeover& takeover, WriteId id) const {
-  const Instant from = takeover.began - kGossipTime;
-  // After CLUSTER FORGET and the like, the voters may not know a candidate.
-  if (KnownAt(id) > from || allowances_.ForAnyShard(cost::kMending, from)) return false;
-  const auto loads_it = [&](NodeNumber member) { return stored_.Has(member, id, takeover.ended); };
-  if (std::ranges::any_of(takeover.loading, loads_it)) return true;
-  const auto during = [&](Instant at) {
-    return at != Instant::Never() && from <= at && at <= takeover.ended;
-  };
-  return std::ranges::any_of(takeover.candidates, [&](NodeNumber candidate) {
-    const auto disturbs = [&](const Disruption& disruption) {
-      if (!disruption.Overlaps(cost::kOutage, from, takeover.ended)) return false;
-      if (!disruption.Has(cost::kFault) || disruption.Has(cost::kSlow)) return true;
-      if (disruption.node == takeover.node && disruption.Has(cost::kDeath | cost::kStop))
-        return false;
-      return during(disruption.began) || during(disruption.ended);
-    };
-    return HeldAt(id, candidate) >= takeover.began && std::ranges::none_of(disruptions_, disturbs);
-  });
 }
 
 }  // namespace norn::scenarios

@@ -8,12 +8,11 @@
 //
 //   W1  the former primary had failed, or an operator forced the change;
 //   W2  the new primary never had the write, or restarted from files that did not have to hold it (stored_writes.h);
-//       "never" is no excuse for a replica that followed undisturbed for a second after the write, nor for one without any copy;
-//   W3  no other eligible member had it that was connected to a quorum throughout the election, or was loading it from its files.
+//       "never" is no excuse for a replica that followed undisturbed for a second after the write, nor for one without any copy.
 //
-// An operator's order lifts W1 and W3, but not W2.
+// An operator's order lifts W1, but not W2. Whether another member should have won is for best_promotions and best_recovers to say.
 //
-// Whatever these allow, a write that a primary and its replica both had survives the failure of one node (W4). With Valkey's
+// Whatever these allow, a write that a primary and its replica both had survives the failure of one node (W3). With Valkey's
 // voters that excludes a primary which is back before its failover.
 //
 // Pure: it is told the true state, and reports into the tallies.
@@ -149,7 +148,6 @@ class WriteChecker {
   std::string_view WhyLostAt(const Takeover& takeover, WriteId id) const;
   std::string_view WhyLacking(const Takeover& takeover, WriteId id) const;
   bool PrimaryFailed(const Takeover& takeover, WriteId id, bool forced) const;
-  bool BetterReplicaHad(const Takeover& takeover, WriteId id) const;
   bool Keeps(NodeNumber node, WriteId id, Instant at) const;
 
   const Settings settings_;

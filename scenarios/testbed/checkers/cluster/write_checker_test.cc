@@ -83,14 +83,12 @@ class OneWrite {
     return *this;
   }
   // In place of node 0, or as node 0 after a restart.
-  OneWrite& Leads(NodeNumber node, std::vector<NodeNumber> candidates = {}, int64_t second = 15,
-                  int64_t waits_seconds = 0) {
+  OneWrite& Leads(NodeNumber node, int64_t second = 15, int64_t waits_seconds = 0) {
     Takeover& takeover = checker_.Add({.node = node,
                                        .began = AtSecond(second),
                                        .ended = AtSecond(second + waits_seconds),
                                        .former_primaries = {0},
-                                       .members = {0, 1, 2},
-                                       .candidates = std::move(candidates)});
+                                       .members = {0, 1, 2}});
     std::erase(takeover.members, node);
     return *this;
   }
@@ -192,7 +190,7 @@ TEST(WriteChecker, AnEndpointsWriteIsOverruledOnlyIfALostNodeLedAndNoSurvivorHad
     const auto verdict = [synchronous](int64_t leads_in, NodeNumber held_by) {
       OneWrite one(synchronous);
       ForceRecovery(one, 9).AcknowledgedBy(kUnknownNode);
-      return one.Leads(0, {}, leads_in).Held(held_by).Verdict();
+      return one.Leads(0, leads_in).Held(held_by).Verdict();
     };
     EXPECT_EQ(verdict(9, 0), "forced");
     EXPECT_EQ(verdict(9, 1), "lost");
@@ -276,7 +274,7 @@ TEST(WriteChecker, AnAllowanceCoversOneShardAndOneSpanOfTime) {
 TEST(WriteChecker, RuinLosesOnlyWhatAnotherCopyOfItsSlotsLacks) {
   EXPECT_EQ(OneWrite().Did(0, cost::kRuin).Verdict(), "lost");
   EXPECT_EQ(OneWrite().Did(0, cost::kRuin).Held(1, 15).Leads(1).Verdict(), "lost");
-  EXPECT_EQ(OneWrite().Did(0, cost::kRuin, 2).Leads(1, {}, 5).Verdict(), "lost");
+  EXPECT_EQ(OneWrite().Did(0, cost::kRuin, 2).Leads(1, 5).Verdict(), "lost");
   EXPECT_EQ(OneWrite().Did(0, cost::kRuin).OfSlot(7).HasSlot(3, true, 13).Verdict(), "ruin");
   EXPECT_EQ(OneWrite().Did(0, cost::kRuin).OfSlot(8).HasSlot(3, true, 13).Verdict(), "lost");
 }
@@ -335,24 +333,6 @@ TEST(WriteChecker, ARestartLosesOnlyWhatCameAfterTheLastSave) {
   EXPECT_EQ(OneWrite().Saved(0).Died(0, standalone).Verdict(), "lost");
 }
 
-TEST(WriteChecker, ARestartLosesNothingThatAMemberIsLoading) {
-  const auto verdict = [](bool has_saved, std::vector<NodeNumber> loading) {
-    OneWrite one;
-    one.Held(1);
-    if (has_saved) one.Saved(1);
-    one.Died(1, kKilledWithoutLog).Died(0, kKilledWithoutLog);
-    one.checker().Add({.began = AtSecond(15),
-                       .ended = AtSecond(15),
-                       .former_primaries = {0},
-                       .members = {1, 2},
-                       .loading = std::move(loading)});
-    return one.Verdict();
-  };
-  EXPECT_EQ(verdict(true, {1}), "lost");
-  EXPECT_EQ(verdict(true, {}), "older-copy");
-  EXPECT_EQ(verdict(false, {1}), "older-copy");
-}
-
 TEST(WriteChecker, AChangeOfRolesLosesNothingThatAllNodesHad) {
   const Costs replicaof = cost::kKeys | cost::kRoles | cost::kMending;
   const auto three_hold = [](OneWrite& one) -> OneWrite& {
@@ -406,9 +386,9 @@ TEST(WriteChecker, ALossNeedsATakeoverAfterAFailureOfThePrimary) {
   EXPECT_EQ(OneWrite().Did(0, kWiped).Verdict(), "lost");
   EXPECT_EQ(OneWrite().Leads(1).Verdict(), "lost");
   EXPECT_EQ(OneWrite().Did(0, kKilledWithLog, 2).Leads(1).Verdict(), "lost");
-  EXPECT_EQ(OneWrite().Did(0, cost::kAbsence).Leads(1, {}, 20).Verdict(), "lost");
+  EXPECT_EQ(OneWrite().Did(0, cost::kAbsence).Leads(1, 20).Verdict(), "lost");
   EXPECT_EQ(OneWrite().Did(2, kKilledWithLog).Leads(1).Verdict(), "lost");
-  EXPECT_EQ(OneWrite().Did(0, kKilledWithLog, 4).Leads(1, {}, 5).Verdict(), "lost");
+  EXPECT_EQ(OneWrite().Did(0, kKilledWithLog, 4).Leads(1, 5).Verdict(), "lost");
 }
 
 TEST(WriteChecker, AnOrderlyStopLosesOnlyWhatATroubledReplicaLacks) {
@@ -417,27 +397,12 @@ TEST(WriteChecker, AnOrderlyStopLosesOnlyWhatATroubledReplicaLacks) {
   EXPECT_EQ(OneWrite().Did(0, stop).Did(1, cost::kAbsence).Leads(1).Verdict(), "unreplicated");
 }
 
-TEST(WriteChecker, AConnectedReplicaWithTheWriteMustWin) {
-  const auto election = [](OneWrite& one, std::vector<NodeNumber> candidates) {
-    return one.Did(0, kKilledWithLog).Held(2, 15).Leads(1, std::move(candidates)).Verdict();
-  };
-  OneWrite connected;
-  EXPECT_EQ(election(connected, {2}), "lost");
-  OneWrite cut_off;
-  EXPECT_EQ(election(cut_off, {}), "unreplicated");
-  OneWrite just_back;
-  EXPECT_EQ(election(just_back.Did(2, cost::kAbsence, 14), {2}), "unreplicated");
-  OneWrite at_endpoint;
-  EXPECT_EQ(election(at_endpoint.AcknowledgedBy(kUnknownNode), {2}), "lost");
-}
-
 TEST(WriteChecker, ANewPrimaryKeepsWhatItHadUnlessItsFilesMayLackIt) {
   EXPECT_EQ(OneWrite().Held(1).Did(0, kWiped).Leads(1).Verdict(), "lost");
   EXPECT_EQ(OneWrite().Held(1).Did(0, kWiped).Did(1, kKilledWithLog).Leads(1).Verdict(), "lost");
   EXPECT_EQ(OneWrite().Held(1).Did(0, kWiped).Did(1, kWiped).Leads(1).Verdict(), "no-copy");
   EXPECT_EQ(OneWrite().Did(0, kKilledWithLog).Leads(0).Verdict(), "lost");
   EXPECT_EQ(OneWrite().Did(0, kKilledWithoutLog).Leads(0).Verdict(), "older-copy");
-  EXPECT_EQ(OneWrite().Did(0, kKilledWithoutLog).Held(1, 15).Leads(0, {1}).Verdict(), "lost");
   EXPECT_EQ(OneWrite(false, true).Did(0, kKilledWithoutLog).Leads(0).Verdict(), "lost");
 }
 
@@ -450,7 +415,7 @@ TEST(WriteChecker, AnEmptyPrimaryWaitsTenSecondsForASilentMember) {
   const auto verdict = [](int64_t away_seconds, int64_t waits_seconds) {
     OneWrite one;
     one.Held(1).Did(0, kWiped).Did(1, cost::kAbsence, 12, away_seconds);
-    return one.Leads(0, {}, 15, waits_seconds).Verdict();
+    return one.Leads(0, 15, waits_seconds).Verdict();
   };
   EXPECT_EQ(verdict(20, 10), "no-copy");
   EXPECT_EQ(verdict(20, 9), "lost");
