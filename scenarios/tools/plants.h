@@ -41,7 +41,7 @@ inline constexpr std::array<PlantStory, kPlants.size()> kPlantStories = {{
     {"resume-inexact", "scenarios/replication/resume_logs.toml", "continue_along_history or same_history_same_data"},
     {"resume-db", "scenarios/replication/resume_logs.toml", "same_history_same_data or continue_along_history", 14},
     {"resume-same-id", "scenarios/replication/resume_logs.toml", "continue_along_history"},
-    {"resume-past-fork", "scenarios/replication/roles.toml", "continue_along_history"},
+    {"resume-past-fork", "scenarios/cluster/lost_writes_stay_lost.toml", "no_resurrection", 48},
     {"resume-local-writes", "scenarios/cluster/resume_local_writes.toml", "copies_equal or continue_along_history"},
     {"resume-expired", "scenarios/replication/resume_snapshots.toml", "continue_along_history or same_history_same_data"},
     {"B42-missed", "scenarios/replication/missed_writes.toml", "same_history_same_data"},
@@ -280,7 +280,7 @@ inline constexpr std::array<PlantStory, kPlants.size()> kPlantStories = {{
     {"half-verdict", "", ""},  // member_verdicts_test.cc
     {"long-lease", "scenarios/cluster/paused_primary.toml", "one_writer"},
     {"votes-twice", "scenarios/cluster/reparented_logs.toml", "vote_once", 96},
-    {"old-data-wins", "scenarios/regress/old-data-wins.script.toml", "no_resurrection"},
+    {"old-data-wins", "scenarios/regress/old-data-wins.script.toml", "best_promotions"},
     {"stale-release", "scenarios/regress/stale-release.script.toml", "one_writer", 54},
     {"waitaof-early", "scenarios/production/keyspace.toml", "keyspace_model"},
     {"release-unheard", "scenarios/cluster/handovers.toml", "short_pause"},

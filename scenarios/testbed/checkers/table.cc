@@ -64,7 +64,8 @@ constinit const std::array<CheckRow, kCheckCount> kChecks = {{
      "a replica that was assigned to a shard is not elected before it has copied the "
      "data"},
     {CheckId::kBestPromotions, "best_promotions", scope::kEveryCluster,
-     "no eligible replica that the new primary could reach had more data; what a primary "
+     "no eligible replica that the new primary could reach had more data, and no later term was "
+     "led a moment ago; what a primary "
      "held back during a manual failover, its successor has"},
     {CheckId::kOneWriter, "one_writer", scope::kEveryCluster,
      "at no instant can two nodes accept writes for one slot, and none did"},
@@ -77,7 +78,7 @@ constinit const std::array<CheckRow, kCheckCount> kChecks = {{
     {CheckId::kWaitedSurvives, "waited_survives", scope::kAnyCluster,
      "a write that every replica had is not lost when one of them takes over"},
     {CheckId::kNoResurrection, "no_resurrection", scope::kAnyCluster,
-     "what a new primary had lost does not return with a later one"},
+     "what a new primary had lost does not return with a replica that has copied it"},
     {CheckId::kFewElections, "few_elections", scope::kAnyCluster,
      "no shard changes its primary without a fault, and a fault changes it few times",
      MakeFewElectionsChecker},

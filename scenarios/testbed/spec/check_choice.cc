@@ -139,6 +139,7 @@ bool CanJudge(CheckId check, const Scenario& scenario) {
 bool HasOccasion(CheckId check, const Scenario& scenario) {
   const ClusterSection& cluster = scenario.cluster;
   if (check == CheckId::kErrorsJustified) return false;  // a run without errors is a good one
+  if (check == CheckId::kNoResurrection) return false;   // only between faults that are far apart
   if (HasSteps(scenario)) return std::ranges::count(kExaminedWithAnySteps, check) > 0;
   if (const WorkloadRow* const row = FindExclusiveWorkload(scenario.drill.kind)) {
     return check == CheckId::kConnection || check == CheckId::kShortTurns ||
@@ -153,7 +154,6 @@ bool HasOccasion(CheckId check, const Scenario& scenario) {
     case CheckId::kBestPromotions:
       return (hands_over || primaries_die) && cluster.old_nodes.high == 0;
     case CheckId::kLossModel:
-    case CheckId::kNoResurrection:
     case CheckId::kBoundedOutage:
       return hands_over || primaries_die;
     case CheckId::kWaitedSurvives:

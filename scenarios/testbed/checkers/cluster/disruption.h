@@ -39,7 +39,6 @@ inline constexpr Costs kNoWait = 1U << 19;     // it takes over without its prim
 inline constexpr Costs kDeath = 1U << 20;      // what the node had run and not answered
 inline constexpr Costs kCorrupt = 1U << 21;    // values may change in the node's files
 inline constexpr Costs kOldDataId = 1U << 22;  // the node vouches for files that were put back
-inline constexpr Costs kOldLife = 1U << 23;    // it gets back files from before its last restart
 inline constexpr Costs kLoadDeath = 1U << 24;  // it has died in a load, so no node need wait for it
 inline constexpr Costs kApart = 1U << 25;      // the writes of a forgotten node that is cut off
 inline constexpr Costs kRefuses = 1U << 26;    // its live host refuses connections for a second
@@ -56,6 +55,9 @@ inline constexpr Costs kBreaksTerms = kKeys | kMending | kOverrules | kPromise |
 inline constexpr Costs kUntilRepaired = kMending | kVote;
 inline constexpr Costs kPermanent = kRuin | kCorrupt | kFiles | kRoles;
 }  // namespace cost
+
+// A manual failover ends by then, one way or the other (cluster-manual-failover-timeout).
+inline constexpr Duration kManualFailoverMax = Duration::Seconds(6);
 
 // A fault or an action at one node.
 struct Disruption {

@@ -3,7 +3,6 @@
 #include <utility>
 
 #include <algorithm>
-#include <functional>
 #include "scenarios/testbed/spec/check_choice.h"
 
 namespace norn::scenarios {
@@ -24,7 +23,7 @@ Observer::Observer(sim::World& world, std::vector<ServerHost*> hosts, std::vecto
       forgotten_stays_(seen_, tallies),
       one_claimant_(seen_, tallies),
       copied_promotions_(seen_, copies_, tallies),
-      best_promotions_(seen_, data_, losses_, tallies),
+      best_promotions_(seen_, data_, disruptions_, tallies),
       backed_promotions_(seen_, vote_once_, tallies),
       one_writer_(seen_, disruptions_, tallies),
       ties_go_to_data_(seen_, tallies),
@@ -40,14 +39,6 @@ WriteChecker& Observer::CheckWrites(const WriteChecker::Settings& settings,
   takeovers_.emplace(seen_, disruptions_,
                      writes_.emplace(settings, history, disruptions_, tallies_));
   return *writes_;
-}
-
-WriteFate Observer::CheckTerms(Costs exempting) {
-  const auto may_lead_old_data = [this](NodeNumber node, int64_t from_ns, int64_t to_ns) {
-    return losses_.MayLeadOldData(node, from_ns, to_ns) ||
-           HappenedAt(disruptions_, node, cost::kOldLife, Instant{from_ns}, Instant{to_ns});
-  };
-  return writes().CheckTerms(reigns_, may_lead_old_data, exempting);
 }
 
 std::vector<WriteId> Observer::HeldWrites(NodeNumber node) const {
@@ -82,8 +73,15 @@ void Observer::MayTakeOver(NodeNumber node) {
 }
 
 void Observer::MayLackWrites(NodeNumber node) {
-  const Costs loss = losses_.MayLackWrites(node) ? cost::kNoWait : cost::kOverrules;
-  Begin(node, loss).ended = Instant{seen_.now_ns()};
+  // sync-unclean-recovery may act in a node whose start still waits for its disk.
+  bool has_copy = seen_.view(node) != nullptr && seen_.view(node)->self().history.has_data;
+  // A former primary that waits for its full copy has data, but not that of its successor.
+  for (NodeNumber i = 0; i < seen_.size() && has_copy; ++i) {
+    const bool leads =
+        seen_.Runs(i) && seen_[i].primary_with_slots && seen_[i].shard == seen_[node].shard;
+    has_copy = !leads || seen_.host(i).data().history == seen_.host(node).data().history;
+  }
+  Begin(node, has_copy ? cost::kNoWait : cost::kOverrules).ended = Instant{seen_.now_ns()};
 }
 
 void Observer::NoticeDeaths() {
@@ -152,7 +150,6 @@ void Observer::Died(NodeNumber node, FilesKeep files) {
   seen_.Died(node, std::ranges::any_of(disruptions_, may_be_pause));
   reigns_.Ends(node, seen_.now_ns());
   forgotten_stays_.Died(node);
-  best_promotions_.Died(node);
   ties_go_to_data_.Died(node);
   availability_.Died(node, files);
   copies_.Died(node);
@@ -214,6 +211,7 @@ void Observer::SeeData() {
     // One that started again writes only by a new term.
     const bool leads = seen_[i].primary_with_slots && !view->needs_term();
     if (leads) data_.Leads(seen_.host(i).data(), self.config_epoch);
+    best_promotions_.See(i);
     const bool able = seen_.Runs(i) && !self.is_primary() && self.history.has_data &&
                       self.hears_quorum && !seen_.Declines(i) &&
                       !copies_.HasOthersData(i, self.shard);

@@ -15,7 +15,6 @@
 #include "scenarios/testbed/checkers/cluster/data_book.h"
 #include "scenarios/testbed/checkers/cluster/epochs_never_fall.h"
 #include "scenarios/testbed/checkers/cluster/forgotten_stays.h"
-#include "scenarios/testbed/checkers/cluster/loss_book.h"
 #include "scenarios/testbed/checkers/cluster/one_claimant.h"
 #include "scenarios/testbed/checkers/cluster/operator_commands.h"
 #include "scenarios/testbed/checkers/cluster/outage_checker.h"
@@ -84,7 +83,7 @@ class Observer {
   void Refused(NodeNumber by, const std::string& error) { availability_.Refused(by, error); }
 
   // As WriteChecker::CheckTerms.
-  WriteFate CheckTerms(Costs exempting);
+  WriteFate CheckTerms(Costs exempting) { return writes_->CheckTerms(reigns_, exempting); }
 
   // ---- what is known ----
 
@@ -100,7 +99,6 @@ class Observer {
   OutageChecker& outages() { return outages_; }
   Availability& availability() { return availability_; }
   const Reigns& reigns() const { return reigns_; }
-  const LossBook& losses() const { return losses_; }
   uint64_t promotions() const { return promotions_; }
   // Full copies for replicas that were begun.
   uint64_t full_copies() const { return full_copies_; }
@@ -121,7 +119,6 @@ class Observer {
   SeenCluster seen_;
   CheckTallies& tallies_;
   Reigns reigns_;
-  LossBook losses_{seen_};
   OperatorCommands commands_{seen_};
   ReturnedNodes returned_{seen_};
   CopyBook copies_;

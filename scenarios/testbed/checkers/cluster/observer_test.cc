@@ -277,8 +277,6 @@ TEST_F(ObserverTest, AnOrderToLeadWithoutDataEmptiesTheShard) {
   ASSERT_FALSE(members_[replica]->view().self().history.has_data);
   observer_->MayLackWrites(replica);
   EXPECT_TRUE(AnyAppliesSince(observer_->disruptions(), cost::kOverrules, Instant::Past()));
-  EXPECT_TRUE(observer_->losses().MayLeadOldData(replica, 0, now().ns));
-  EXPECT_FALSE(observer_->losses().MayLeadOldData(ReplicaOf(1), 0, now().ns));
 }
 
 // Its last claim may have an epoch that nobody heard of, above that of whoever replaces it.

@@ -5,7 +5,6 @@
 
 #include "engine/base/number.h"
 #include "engine/base/words.h"
-#include "scenarios/testbed/checkers/cluster/loss_book.h"
 
 namespace norn::scenarios {
 namespace {
@@ -55,7 +54,7 @@ void OperatorCommands::Accepted(Id id) {
   if (found == commands_.end()) return;
   Command& command = found->second;
   command.until_ns = seen_.now_ns();
-  if (command.kind == Kind::kForce) command.until_ns += LossBook::kOrderNs;
+  if (command.kind == Kind::kForce) command.until_ns += kManualFailoverMax.ns;
   const NodeView* const view = seen_.view(command.node);
   if (command.kind == Kind::kMeet && view != nullptr) {
     command.until_ns += std::max(view->node_timeout(), kHandshakeTimeoutMin).ns;

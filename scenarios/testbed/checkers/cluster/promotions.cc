@@ -1,20 +1,12 @@
 #include "scenarios/testbed/checkers/cluster/promotions.h"
 
 #include <fmt/format.h>
-#include <algorithm>
 
 namespace norn::scenarios {
 namespace {
 
-// Voters wait longer than this for later data to come back (V6 of voter.h).
-constexpr int64_t kOutlivedNs = 5'000'000'000;
-
-bool ReachesAnotherNode(const SeenCluster& seen, NodeNumber node) {
-  for (NodeNumber other = 0; other < seen.size(); ++other) {
-    if (other != node && seen.Passes(node, other, Duration{kOutlivedNs})) return true;
-  }
-  return false;
-}
+// Voters wait longer than this for the data of a later term, even if its primary lost them a node timeout earlier (V6 of voter.h).
+constexpr Duration kLaterTermAwaited = Duration::Seconds(4);
 
 }  // namespace
 
@@ -43,26 +35,46 @@ void CopiedPromotions::Judge(NodeNumber winner) {
   seen_.Fail(tally_, winner, "took over a shard of which it had copied nothing yet");
 }
 
+void BestPromotions::See(NodeNumber node) {
+  const cluster::ClusterNode& self = seen_.view(node)->self();
+  terms_[node] = self.history.reign;
+  if (seen_.Runs(node) && seen_[node].primary_with_slots && self.hears_quorum &&
+      seen_.HoldsLease(node))
+    leaders_[self.shard] = {node, terms_[node], seen_.host(node).deaths(), Instant{seen_.now_ns()}};
+}
+
 void BestPromotions::Judge(NodeNumber winner) {
-  if (losses_.IsForced(winner)) return;
-  const int64_t now_ns = seen_.now_ns();
-  data_.See(winner, seen_.host(winner).data(), {}, now_ns);
+  const Instant now{seen_.now_ns()};
+  if (HappenedAt(disruptions_, winner, cost::kNoWait | cost::kOverrules, now - kManualFailoverMax))
+    return;
+  data_.See(winner, seen_.host(winner).data(), {}, now.ns);
   for (NodeNumber i = 0; i < seen_.size(); ++i) {
-    if (i == winner || seen_[i].shard != seen_[winner].shard) continue;
-    if (const NodeView* const view = seen_.view(i);
-        view != nullptr && died_in_reign_[i] > data_.PlaceOf(winner).reign) {
-      // It is back, and its files lack the later term that it had.
-      const cluster::History& history = view->self().history;
-      if (!history.has_data || history.reign < died_in_reign_[i]) losses_.Outlives(winner);
-    }
     // The votes may have been given before a node came back.
-    if (seen_.Runs(i) && seen_[i].born_ns <= now_ns - DataBook::kToldAfterNs) {
+    if (i != winner && seen_[i].shard == seen_[winner].shard && seen_.Runs(i) &&
+        seen_[i].born_ns <= now.ns - DataBook::kToldAfterNs)
       Compare(winner, i);
-      if (ReachesAnotherNode(seen_, i)) continue;
-    }
-    const bool later = died_in_reign_[i] > data_.PlaceOf(winner).reign;
-    if (later && seen_[i].died_ns + kOutlivedNs < now_ns) losses_.Outlives(winner);
   }
+  CompareTerms(winner, leaders_[seen_[winner].shard]);
+}
+
+// Data of an earlier term waits for a primary that is down or cut off. One that has restarted may have told that it lost its term.
+void BestPromotions::CompareTerms(NodeNumber winner, const Leader& leader) {
+  const Instant now{seen_.now_ns()};
+  const ServerHost& host = seen_.host(leader.node);
+  const bool has_restarted = host.deaths() > leader.deaths + (host.server() == nullptr ? 1 : 0);
+  const NodeView& view = *seen_.view(winner);
+  if (leader.seen_at < now - kLaterTermAwaited || leader.node == winner || has_restarted ||
+      seen_.Reaches(winner, leader.node, kLaterTermAwaited) || !view.electorate().norn_rules ||
+      view.SyncSetOf(seen_[winner].shard) != nullptr ||
+      AnyAppliesSince(disruptions_, cost::kMending | cost::kRuin | cost::kApart, leader.seen_at))
+    return;
+  ++tally_.examined;
+  if (terms_[winner] >= leader.term) return;
+  seen_.Fail(
+      tally_, winner,
+      fmt::format("took its shard over with data of term {}, {:.3f} s after node {} led in "
+                  "term {}",
+                  terms_[winner], (now - leader.seen_at).seconds(), leader.node, leader.term));
 }
 
 // All nodes knew what a sibling had a moment ago. A primary that holds its writes back has nothing that is still on its way.

@@ -2,12 +2,11 @@
 // The checks of a replica that has just been elected: it has a quorum of votes, a copy of the data, and no less of it than others.
 
 #include <cstdint>
+#include <map>
 #include <vector>
 
-#include <algorithm>
 #include "scenarios/testbed/checkers/cluster/copy_book.h"
 #include "scenarios/testbed/checkers/cluster/data_book.h"
-#include "scenarios/testbed/checkers/cluster/loss_book.h"
 #include "scenarios/testbed/checkers/cluster/seen_cluster.h"
 #include "scenarios/testbed/checkers/cluster/vote_once.h"
 
@@ -42,30 +41,39 @@ class CopiedPromotions {
   CheckTally& tally_;
 };
 
-// best_promotions. Notes in `losses` a winner that outlived later data.
+// best_promotions
 class BestPromotions {
  public:
-  BestPromotions(const SeenCluster& seen, DataBook& data, LossBook& losses, CheckTallies& tallies)
+  BestPromotions(const SeenCluster& seen, DataBook& data, const Disruptions& disruptions,
+                 CheckTallies& tallies)
       : seen_(seen),
         data_(data),
-        losses_(losses),
+        disruptions_(disruptions),
         tally_(At(tallies, CheckId::kBestPromotions)),
-        died_in_reign_(seen.size()) {}
+        terms_(seen.size()) {}
 
+  // Notes the term of a node that is up, and whether it leads. Call it regularly.
+  void See(NodeNumber node);
   void Judge(NodeNumber winner);
-  // Called while the book still has the node's data.
-  void Died(NodeNumber node) {
-    died_in_reign_[node] = std::max(died_in_reign_[node], data_.PlaceOf(node).reign);
-  }
 
  private:
+  // The last primary of a shard that was seen with a lease and a quorum.
+  struct Leader {
+    NodeNumber node = 0;
+    uint64_t term = 0;
+    uint32_t deaths = 0;
+    Instant seen_at = Instant::Past();
+  };
+
   void Compare(NodeNumber winner, NodeNumber sibling);
+  void CompareTerms(NodeNumber winner, const Leader& leader);
 
   const SeenCluster& seen_;
   DataBook& data_;
-  LossBook& losses_;
+  const Disruptions& disruptions_;
   CheckTally& tally_;
-  std::vector<uint64_t> died_in_reign_;  // of each node's data
+  std::vector<uint64_t> terms_;  // of each node's data
+  std::map<cluster::ClusterShardId, Leader> leaders_;
 };
 
 }  // namespace norn::scenarios

@@ -12,8 +12,6 @@ namespace {
 constexpr Duration kReplicationLagMax = Duration::Seconds(1);
 // The voters know what a node has had for this long.
 constexpr Duration kGossipTime = Duration::Millis(300);
-// A manual failover ends by then, one way or the other (cluster-manual-failover-timeout).
-constexpr Duration kManualFailoverMax = Duration::Seconds(6);
 // A primary without data waits at least 10 s for a silent member (recovery.md). The checker sees the start of that a little late.
 constexpr Duration kSilentMemberWait = Duration::Millis(9700);
 
@@ -237,8 +235,7 @@ std::string WriteChecker::CheckPresence(const ListRead& read, WriteId id) {
   return "";
 }
 
-WriteFate WriteChecker::CheckTerms(const Reigns& terms, OrderRules::NodeTest may_lead_old_data,
-                                   Costs exempting) {
+WriteFate WriteChecker::CheckTerms(const Reigns& terms, Costs exempting) {
   CheckNewReads();
   CatchUp();
   const auto forgot = [this](NodeNumber node, int64_t from_ns, int64_t to_ns) {
@@ -260,9 +257,8 @@ WriteFate WriteChecker::CheckTerms(const Reigns& terms, OrderRules::NodeTest may
       history_, terms,
       {.may_be_lost = may_be_lost,
        .forgot = forgot,
-       .may_lead_old_data = std::move(may_lead_old_data),
+       .kept_copy = std::bind_front(&WriteChecker::KeptCopyOf, this),
        .seemed_closed = seemed_closed,
-       .restarts_lose = !settings_.restarts_keep,
        .synchronous = settings_.synchronous,
        .checked_until_ns = first_ns(exempting),
        .synchronous_until_ns = first_ns(cost::kPromise | cost::kWarned | rolled_back)},
@@ -316,6 +312,15 @@ Instant WriteChecker::DueAtReplica(const Takeover& takeover, WriteId id) const {
     if (span.until >= std::max(span.from, KnownAt(id)) + kReplicationLagMax) due = span.until;
   }
   return due;
+}
+
+bool WriteChecker::KeptCopyOf(NodeNumber replica, NodeNumber primary, int64_t from_ns,
+                              int64_t to_ns) const {
+  constexpr Costs kLosses = cost::kDeath | cost::kStop | cost::kOlderCopy | cost::kCopy;
+  return std::ranges::any_of(following_[replica], [&](const Following& span) {
+    return span.primary == primary && from_ns <= span.until.ns && span.until.ns <= to_ns &&
+           !HappenedAt(disruptions_, replica, kLosses, span.until, Instant{to_ns});
+  });
 }
 
 bool WriteChecker::AnotherKeeps(const Takeover& takeover, WriteId id) const {

@@ -79,8 +79,7 @@ class WriteChecker {
   void CheckNewReads();
   // Checks the whole history against the terms of the primaries (write_order.h). Call once, at the end.
   // The history of a slot ends where one of `exempting` first applies to its shard.
-  WriteFate CheckTerms(const Reigns& terms, OrderRules::NodeTest may_lead_old_data,
-                       Costs exempting = cost::kNothing);
+  WriteFate CheckTerms(const Reigns& terms, Costs exempting = cost::kNothing);
   // Returns why that read of a primary need not show the write, or "". For keys that are no lists.
   std::string_view WhyMissing(WriteId id, const ListRead& read);
 
@@ -134,6 +133,7 @@ class WriteChecker {
   }
   bool IsSynchronous(WriteId id) const;
   Instant DueAtReplica(const Takeover& takeover, WriteId id) const;
+  bool KeptCopyOf(NodeNumber replica, NodeNumber primary, int64_t from_ns, int64_t to_ns) const;
   bool AnotherKeeps(const Takeover& takeover, WriteId id) const;
   bool MayBeStale(WriteId id, const ListRead& read) const;
   bool MayBeStaleAt(NodeNumber node, WriteId id, Instant since) const;

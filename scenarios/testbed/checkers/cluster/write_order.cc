@@ -82,7 +82,7 @@ class KeyOrder {
     for (const WriteId id : line_.back().list) {
       if (id != 0 && history_.Write(id).outcome == Outcome::kAcked) ++fate.survived;
     }
-    fate.lost += lost_acked_;
+    fate.lost += lost_acked_.size();
   }
 
  private:
@@ -182,17 +182,17 @@ class KeyOrder {
     const KeyReign& before = line_[index - 1];
     const KeyReign& after = line_[index];
     ++Tally(CheckId::kLossModel).examined;
-    ++Tally(CheckId::kNoResurrection).examined;
-    if (NodeOf(before) != NodeOf(after)) TakeBack(after);
-    if (OldDataLed(before, after)) lost_.clear();
+    if (InheritsCopy(before, after)) {
+      ++Tally(CheckId::kNoResurrection).examined;
+    } else {
+      lost_.clear();
+    }
     for (const WriteId id : after.list) {
-      if (id == 0 || !lost_.contains(id)) continue;
+      lost_acked_.erase(id);
+      if (!lost_.contains(id)) continue;
       Fail(CheckId::kNoResurrection,
            fmt::format("was lost, and came back: {}\n  in the {}\n  after the {}", Show(id),
-                       Show(reigns_.all()[after.reign]), Show(reigns_.all()[before.reign])));
-    }
-    for (const WriteId id : std::exchange(undecided_, {})) {
-      if (std::ranges::count(after.list, id) == 0) lost_.insert(id);
+                       Show(after), Show(before)));
     }
     const size_t common = before.CommonPrefix(after.list);
     for (size_t i = common; i < before.list.size(); ++i) {
@@ -204,46 +204,23 @@ class KeyOrder {
                          Show(reigns_.all()[before.reign]), Show(reigns_.all()[after.reign])));
         continue;
       }
-      (IsOfLaterEpoch(id, before, after) ? undecided_ : lost_).insert(id);
-      if (RestartedWithLess(before, after)) lost_by_restart_.insert(id);
+      lost_.insert(id);
       Lose(id, before, after);
     }
     CheckWaited(before, common, after);
   }
 
-  // A primary may be elected again without having heard of its successor. What it answers from then on follows that one's reign.
-  bool IsOfLaterEpoch(WriteId id, const KeyReign& before, const KeyReign& after) const {
-    const ListWrite& write = history_.Write(id);
-    const Reign& successor = reigns_.all()[after.reign];
-    const int64_t by_ns = std::min(write.complete_ns, reigns_.all()[before.reign].end_ns);
-    return write.node == NodeOf(before) && by_ns > successor.begin_ns &&
-           reigns_.EpochOf(write.node, by_ns) > reigns_.EpochOf(successor.node, successor.end_ns);
-  }
-
-  // Tells whether a node began to lead this key's slot with old data, from the one reign to the other.
-  bool OldDataLed(const KeyReign& before, const KeyReign& after) const {
-    if (!rules_.may_lead_old_data) return false;
-    const int64_t from_ns = reigns_.all()[before.reign].begin_ns;
-    const int64_t to_ns = reigns_.all()[after.reign].begin_ns;
-    return std::ranges::any_of(reigns_.all(), [&](const Reign& reign) {
-      return from_ns <= reign.begin_ns && reign.begin_ns <= to_ns &&
-             reign.slots.Contains(key_.slot) &&
-             rules_.may_lead_old_data(reign.node, from_ns, reign.begin_ns);
-    });
-  }
-
-  // What a primary came back without, its replica still has, and may follow it before it took a new copy: no other way back.
-  void TakeBack(const KeyReign& next) {
-    for (const WriteId id : next.list) {
-      if (lost_by_restart_.erase(id) == 0) continue;
-      lost_.erase(id);
-      if (history_.Write(id).outcome == Outcome::kAcked) --lost_acked_;
+  // Tells whether the primary of `after` has its data from that of `before`, from a time when all other reigns had ended.
+  bool InheritsCopy(const KeyReign& before, const KeyReign& after) const {
+    int64_t from_ns = reigns_.all()[before.reign].begin_ns;
+    for (const ReignNumber number : reigns_.Succession(key_.slot)) {
+      if (number == after.reign) break;
+      if (number != before.reign) from_ns = std::max(from_ns, reigns_.all()[number].end_ns);
     }
-    lost_by_restart_.clear();
+    return rules_.kept_copy && rules_.kept_copy(NodeOf(after), NodeOf(before), from_ns,
+                                                reigns_.all()[after.reign].begin_ns);
   }
-  bool RestartedWithLess(const KeyReign& before, const KeyReign& after) const {
-    return rules_.restarts_lose && NodeOf(before) == NodeOf(after) && !OthersBetween(before, after);
-  }
+
   NodeNumber NodeOf(const KeyReign& at) const { return reigns_.all()[at.reign].node; }
 
   // Reigns of others that lie between, though nobody saw this key in them.
@@ -272,7 +249,7 @@ class KeyOrder {
 
   void Lose(WriteId id, const KeyReign& before, const KeyReign& after) {
     if (history_.Write(id).outcome != Outcome::kAcked || OutlastsLastReign(id)) return;
-    ++lost_acked_;
+    lost_acked_.insert(id);
     // The rules for a write that has come back are those of no_resurrection.
     if (CameBack(id) || rules_.may_be_lost(id)) return;
     Fail(CheckId::kLossModel,
@@ -350,10 +327,8 @@ class KeyOrder {
   std::vector<KeyReign> line_;  // those of seen_, by succession
   std::vector<const ListRead*> copies_;
   const ListRead* last_read_ = nullptr;  // at a primary, also after the time that is checked
-  std::set<WriteId> lost_;
-  std::set<WriteId> lost_by_restart_;  // of them, since the last change of primary
-  std::set<WriteId> undecided_;  // later than the last reign: lost if the next one lacks them too
-  uint64_t lost_acked_ = 0;
+  std::set<WriteId> lost_;  // at a change of primary, and each later one has inherited its copy
+  std::set<WriteId> lost_acked_;  // and they have not come back
 };
 
 void CheckPairs(const ClusterHistory& history, CheckTallies& tallies) {

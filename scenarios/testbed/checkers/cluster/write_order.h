@@ -2,7 +2,8 @@
 // The part of WriteChecker that needs the whole history and the terms of the primaries.
 //
 // Within a term all replies show one order (one_order). Between terms only the last writes are lost (loss_model), not those that WAIT
-// found on every replica (waited_survives), and for good (no_resurrection). No two nodes take writes of a slot by turns (one_writer).
+// found on every replica (waited_survives). A replica that has copied a primary brings none back that the primary lacked (no_resurrection);
+// after overlapping faults, older data may lead again. No two nodes take writes of a slot by turns (one_writer).
 // With synchronous replication the whole run is as one term, for replicas too (loss_model).
 
 #include <cstdint>
@@ -26,11 +27,11 @@ struct OrderRules {
   std::function<bool(WriteId id)> may_be_lost = nullptr;
   // Whether the node may have lost its data in that time.
   NodeTest forgot = nullptr;
-  // Whether the node was allowed in that time to lead with old data, by order or as the last one left.
-  NodeTest may_lead_old_data = nullptr;
+  // Whether the replica followed that primary undisturbed at some moment of that time, and kept its data until the end.
+  std::function<bool(NodeNumber replica, NodeNumber primary, int64_t from_ns, int64_t to_ns)>
+      kept_copy = nullptr;
   // Whether a proxy has shown the voters a false end of the node's links in that time. Its lease may then overlap the next one.
   NodeTest seemed_closed = nullptr;
-  bool restarts_lose = false;  // a primary may restart with less data and lead on
   bool synchronous = false;
   // By slot: later replies are left out; they are not held to the rule of synchronous replication.
   std::function<int64_t(SlotId)> checked_until_ns = [](SlotId) { return kNeverNs; };

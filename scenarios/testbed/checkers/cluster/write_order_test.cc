@@ -61,16 +61,6 @@ class WriteOrder : public ::testing::Test {
         {.node = node, .invoke_ns = begun_ns, .complete_ns = Tick(), .value = value});
   }
 
-  // Of two writes.
-  std::pair<WriteId, WriteId> RestartWithoutTheSecond() {
-    const WriteId a = Write(kOld, 1);
-    const WriteId b = Write(kOld, 2);
-    Ends(kOld);
-    Rules(kOld, 1);
-    Read(kOld, {a});
-    return {a, b};
-  }
-
   // The names of the checks that fail.
   std::string Verdict() {
     tallies_ = {};
@@ -138,35 +128,12 @@ TEST_F(WriteOrder, ALossThatOnlyALaterWriteShowsNeedsACause) {
   EXPECT_EQ(fate_.lost, 1u);
 }
 
-TEST_F(WriteOrder, AWriteAfterAReelectionIsNotLostByTheIsolatedWinnerBeforeIt) {
-  const WriteId first = Write(kOld, 1);
-  Rules(kNew, 2);
-  Read(kNew, {first});
-  Rules(kOld, 3);
-  const WriteId second = Write(kOld, 2);
-  Ends(kOld);
-  Rules(kOld, 3);
-  Read(kOld, {first, second});
-  EXPECT_EQ(Verdict(), "");
-}
-
-TEST_F(WriteOrder, AWriteBeforeAReelectionThatTheWinnerLackedMayNotComeBack) {
-  const WriteId first = Write(kOld, 1);
-  Rules(kNew, 2);
-  const WriteId second = Write(kOld, 2);
-  Read(kNew, {first});
-  Rules(kOld, 3);
-  Ends(kOld);
-  Rules(kOld, 3);
-  Read(kOld, {first, second});
-  EXPECT_EQ(Verdict(), "no_resurrection ");
-}
-
 TEST_F(WriteOrder, APrimaryThatClaimsLateLosesNothingUnlessItWasElected) {
   constexpr NodeNumber kPaused = 2;
   const WriteId first = Write(kOld, 1);
   FailsOver();
   const WriteId second = Write(kNew, 2);
+  rules_.kept_copy = [](NodeNumber, NodeNumber, int64_t, int64_t) { return true; };
   const auto verdict = [&](bool is_promotion, uint64_t epoch) {
     reigns_.Rules(kPaused, epoch, cluster::SlotSet::All(), Tick(), is_promotion);
     Read(kPaused, {first});
@@ -235,67 +202,37 @@ TEST_F(WriteOrder, ALossInTheMiddleIsNoLossOfTheLast) {
   EXPECT_EQ(Verdict(), "loss_model ");
 }
 
-TEST_F(WriteOrder, WhatWasLostStaysLost) {
+TEST_F(WriteOrder, AReplicaThatCopiedItsPrimaryBringsNothingBack) {
   const WriteId a = Write(kOld, 1);
   const WriteId b = Write(kOld, 2);
   FailsOver();
   Read(kNew, {a});
+  const auto copies_at = [this](int64_t at_ns) {
+    rules_.kept_copy = [at_ns](NodeNumber replica, NodeNumber, int64_t from_ns, int64_t to_ns) {
+      return replica == kOld && from_ns <= at_ns && at_ns <= to_ns;
+    };
+  };
+  const int64_t in_reign_ns = Tick();
   Ends(kNew);
   Rules(kOld, 3);
   Read(kOld, {a, b});
+  copies_at(in_reign_ns);
   EXPECT_EQ(Verdict(), "no_resurrection ");
-  rules_.may_lead_old_data = [](NodeNumber node, int64_t, int64_t) { return node == kOld; };
+  copies_at(0);
   EXPECT_EQ(Verdict(), "");
 }
 
-TEST_F(WriteOrder, OldDataThatLeadsAnotherShardBringsNothingBack) {
-  constexpr NodeNumber kOfAnotherShard = 2;
+TEST_F(WriteOrder, WhatARestartLostMayComeBackWithTheReplica) {
   const WriteId a = Write(kOld, 1);
   const WriteId b = Write(kOld, 2);
-  FailsOver();
-  Read(kNew, {a});
-  cluster::SlotSet others;
-  others.Set(SlotId{8});
-  reigns_.Rules(kOfAnotherShard, 3, others, Tick());
-  rules_.may_lead_old_data = [](NodeNumber node, int64_t, int64_t) {
-    return node == kOfAnotherShard;
-  };
-  Ends(kNew);
-  Rules(kOld, 4);
-  Read(kOld, {a, b});
-  EXPECT_EQ(Verdict(), "no_resurrection ");
-}
-
-TEST_F(WriteOrder, WhatARestartLostMayComeBackWithTheReplica) {
-  rules_.restarts_lose = true;
-  const auto [a, b] = RestartWithoutTheSecond();
+  Ends(kOld);
+  Rules(kOld, 1);
+  Read(kOld, {a});
   FailsOver();
   Read(kNew, {a, b});
   EXPECT_EQ(Verdict(), "");
   EXPECT_EQ(fate_.lost, 0u);
   EXPECT_EQ(fate_.survived, 2u);
-}
-
-TEST_F(WriteOrder, WhatARestartLostDoesNotComeBackByItself) {
-  rules_.restarts_lose = true;
-  const auto [a, b] = RestartWithoutTheSecond();
-  Ends(kOld);
-  Rules(kOld, 1);
-  Read(kOld, {a, b});
-  EXPECT_EQ(Verdict(), "no_resurrection ");
-}
-
-TEST_F(WriteOrder, WhatARestartLostIsLostForGoodWithTheNextPrimary) {
-  rules_.restarts_lose = true;
-  const auto [a, b] = RestartWithoutTheSecond();
-  FailsOver();
-  Read(kNew, {a});
-  EXPECT_EQ(Verdict(), "");
-  EXPECT_EQ(fate_.lost, 1u);
-  Ends(kNew);
-  Rules(kOld, 3);
-  Read(kOld, {a, b});
-  EXPECT_EQ(Verdict(), "no_resurrection ");
 }
 
 TEST_F(WriteOrder, WhatAllReplicasHadSurvives) {

@@ -464,10 +464,7 @@ bool ScriptSteps::Restore(ScriptStep step) {
     files.emplace_back(id_path, disk.Contents(id_path));
   const StoredWrites::Files stored = stage_.writes.stored().Backup(
       static_cast<NodeNumber>(step.node), AofPromiseOf(site_.host(step.node)));
-  const uint32_t life = site_.host(step.node).deaths();
   site_.Sleep(std::exchange(step.lasts, kRestoreTakes));
-  if (site_.host(step.node).deaths() != life)
-    stage_.Begin(step.node, cost::kOldLife).ended = site_.Now() + kRestoreTakes;
   return Replace(step, files, stored);
 }
 
