@@ -9,7 +9,7 @@ namespace norn::scenarios {
 using CheckerFactory = std::unique_ptr<Checker>(const CheckerContext&);
 CheckerFactory MakeLinearizabilityChecker, MakeResumeChecker, MakeFewElectionsChecker,
     MakeDecisionsReplayChecker, MakeInnerRulesChecker, MakeShortTurnsChecker, MakeMovedKeysChecker,
-    MakePositionChecker, MakeBestRecoversChecker, MakeLastCopyChecker, MakeShardRecoversChecker;
+    MakePositionChecker, MakeBestRecoversChecker, MakeLastCopyChecker;
 
 constinit const std::array<CheckRow, kCheckCount> kChecks = {{
     {CheckId::kNoExtraReply, "no_extra_reply", scope::kStandalone,
@@ -140,9 +140,6 @@ constinit const std::array<CheckRow, kCheckCount> kChecks = {{
      MakeBestRecoversChecker},
     {CheckId::kLastCopyKept, "last_copy_kept", scope::kClusterSteps,
      "no unclean election erases the last durable copy of a write", MakeLastCopyChecker},
-    {CheckId::kShardRecovers, "shard_recovers", scope::kClusterSteps,
-     "a shard with a quorum and an eligible member whose disk works serves",
-     MakeShardRecoversChecker},
 }};
 
 }  // namespace norn::scenarios

@@ -40,7 +40,10 @@ void ResolveRealDefaults(bool is_cluster, bool mixes_releases, ServerOptions* dr
   drawn->emplace_back(kResolvedMark, mark);
 }
 
-bool HasRealDefaults(const ServerOptions& drawn) { return HasOption(drawn, kResolvedMark); }
+bool RecoversUncleanly(const ServerOptions& drawn) {
+  const auto option = std::ranges::find(drawn, "sync-unclean-recovery", &NamedValue::first);
+  return option == drawn.end() ? HasOption(drawn, kResolvedMark) : option->second == "yes";
+}
 
 ServerOptions OptionsOfProcess(ServerOptions drawn) {
   const auto found = std::ranges::find(drawn, kResolvedMark, &NamedValue::first);

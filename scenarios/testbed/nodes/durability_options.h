@@ -14,7 +14,8 @@ inline constexpr std::string_view kRealDefaults = "default";
 
 // Replaces that value of appendonly, if the options have it. With `mixes_releases` they promise only what 0.7.0 keeps.
 void ResolveRealDefaults(bool is_cluster, bool mixes_releases, ServerOptions* drawn);
-bool HasRealDefaults(const ServerOptions& drawn);
+// Tells whether a node with these options has sync-unclean-recovery.
+bool RecoversUncleanly(const ServerOptions& drawn);
 // Returns the options that a process is started with.
 ServerOptions OptionsOfProcess(ServerOptions drawn);
 

@@ -61,9 +61,8 @@ enum class CheckId : uint8_t {
   kPositionTrue,
   kBestRecovers,
   kLastCopyKept,
-  kShardRecovers,
 };
-inline constexpr size_t kCheckCount = static_cast<size_t>(CheckId::kShardRecovers) + 1;
+inline constexpr size_t kCheckCount = static_cast<size_t>(CheckId::kLastCopyKept) + 1;
 
 // A set of kinds of scenario.
 using Scope = uint32_t;

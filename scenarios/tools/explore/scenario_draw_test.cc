@@ -136,7 +136,7 @@ TEST(DrawScenario, MixedReleasesGetTheChecksOfRecoveryAndAllFaults) {
   for (uint64_t seed = 1; seed <= 8000; ++seed) {
     if (!MixesReleases(seed)) continue;
     const Scenario scenario = DrawScenario(seed);
-    for (const char* check : {"position_true", "best_recovers", "last_copy_kept", "shard_recovers"})
+    for (const char* check : {"position_true", "best_recovers", "last_copy_kept", "bounded_outage"})
       EXPECT_TRUE(scenario.Checks(check)) << seed << " " << check;
     for (const std::string& line : scenario.drill.steps) {
       acts.insert(ParseStep(line)->act);

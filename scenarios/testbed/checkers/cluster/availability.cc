@@ -6,6 +6,7 @@
 #include "scenarios/testbed/checkers/cluster/cache_shard.h"
 #include "scenarios/testbed/checkers/cluster/findable.h"
 #include "scenarios/testbed/nodes/data_delays.h"
+#include "scenarios/testbed/nodes/durability_options.h"
 
 namespace norn::scenarios {
 namespace {
@@ -59,6 +60,7 @@ void Availability::Died(NodeNumber node, FilesKeep files) {
   NoteDataId(node);
   in_sync_.Died(node, files);
   records_[node].replicated_at = Instant::Past();
+  records_[node].down_since = std::min(records_[node].down_since, Instant{seen_.now_ns()});
 }
 
 // A restarted replica outside an in-sync set may decline to replace a silent primary (election.h).
@@ -69,7 +71,16 @@ bool Availability::AwaitsPrimary(NodeNumber node) const {
 }
 
 void Availability::NoteDataId(NodeNumber node) {
-  if (seen_.view(node) != nullptr) in_sync_.See(node, seen_.host(node).data().id);
+  if (seen_.view(node) == nullptr) return;
+  // Further faults may have struck the node while it was down or loading.
+  const Instant down_since = std::exchange(records_[node].down_since, Instant::Never());
+  const auto costs_id = [&](const Disruption& one) {
+    return one.node == node &&
+           one.AppliesSince(cost::kDataId | cost::kFiles | cost::kRuin | cost::kVote, down_since);
+  };
+  if (down_since != Instant::Never() && std::ranges::any_of(disruptions_, costs_id))
+    in_sync_.Died(node, FilesKeep::kSome);
+  in_sync_.See(node, seen_.host(node).data().id);
 }
 
 void Availability::Refused(NodeNumber by, const std::string& error) {
@@ -141,8 +152,10 @@ SlotService Availability::Succession(NodeNumber owner) const {
   return service;
 }
 
+// A node whose disk hangs can neither vote nor lead.
 bool Availability::Reaches(NodeNumber one, NodeNumber other) const {
-  return seen_.Reaches(one, other, kLatencyMax);
+  return seen_.Reaches(one, other, kLatencyMax) && !seen_.host(one).disk().hung() &&
+         !seen_.host(other).disk().hung();
 }
 
 // Counts voters that started long enough ago to vote: what they promised in an earlier life is over.
@@ -267,7 +280,7 @@ bool Availability::MayBeRefusing() const {
   if (AnyAppliesSince(disruptions_, cost::kMending, recently) && !KnowEachOther()) return true;
   return std::ranges::any_of(disruptions_, [this](const Disruption& disruption) {
     return disruption.Overlaps(cost::kOutage, Instant{seen_.now_ns()}) &&
-           !disruption.Has(cost::kFault);
+           !disruption.Has(cost::kFault | cost::kHung);
   });
 }
 
@@ -305,7 +318,10 @@ bool Availability::MayLead(NodeNumber node) const {
     if (!seen_.Runs(member) || seen_[member].shard != seen_[node].shard) continue;
     reached += Reaches(node, member) ? 1 : 0;
     // A primary that the voters hear is replaced only if it gives way, because it may not lead.
-    if (is_primary(node) || !is_primary(member) || Outvotes(node, member)) continue;
+    if (is_primary(node) || !is_primary(member)) continue;
+    if (seen_.host(member).disk().hung() && !seen_.view(node)->electorate().norn_rules)
+      return false;
+    if (Outvotes(node, member)) continue;
     if (IsEligible(member) || !Reaches(node, member) || !ReachesQuorum(member, Voters::kAll))
       return false;
   }
@@ -313,10 +329,11 @@ bool Availability::MayLead(NodeNumber node) const {
          reached > seen_.view(node)->min_sync_replicas();
 }
 
-// Tells whether the node may have to wait 10 s for a member with later data (Y1 and Y2 of shard_recovery.h, E2 of election.h).
+// Tells whether the node may have to wait 10 s for a member with later data (Y1, Y2 and Y8 of shard_recovery.h, E2 of election.h).
 bool Availability::MayAwaitMember(NodeNumber node) const {
   const NodeView& view = *seen_.view(node);
-  if (!view.self().history.has_data || HasOldData(node) || !view.electorate().norn_rules)
+  if (!view.self().history.has_data || HasOldData(node) || !view.electorate().norn_rules ||
+      !ReachesQuorum(node, Voters::kThatAdmitIt))
     return true;
   const bool is_current =
       view.self().is_primary() ? !view.needs_term() : seen_[node].followed_at != Instant::Past();
@@ -339,24 +356,48 @@ bool Availability::HearsOtherShards(NodeNumber node) const {
   return true;
 }
 
+// Y8 of shard_recovery.h. Tells whether the shard must elect a node although no member of its in-sync set can prove its data.
+bool Availability::MustRecoverUncleanly(NodeNumber node) const {
+  const cluster::ClusterShardId& shard = seen_[node].shard;
+  const auto is_in_a_set = [&](NodeNumber member) {
+    for (NodeNumber voter = 0; voter < seen_.size(); ++voter) {
+      const cluster::SyncSet* set =
+          seen_.Runs(voter) ? seen_.view(voter)->SyncSetOf(shard) : nullptr;
+      if (set != nullptr && set->HasNode(seen_[member].id)) return true;
+    }
+    return false;
+  };
+  for (NodeNumber member = 0; member < seen_.size(); ++member) {
+    if (seen_[member].shard != shard || !(seen_.Runs(member) || is_in_a_set(member))) continue;
+    const ServerHost& host = seen_.host(member);
+    if (!Reaches(node, member) || !ReachesQuorum(member, Voters::kAll) || seen_.IsBarred(member) ||
+        host.release() != kThisRelease || !RecoversUncleanly(host.options()))
+      return false;
+  }
+  return seen_.view(node)->SyncSetOf(shard) != nullptr;
+}
+
 bool Availability::IsEligible(NodeNumber node) const {
   const NodeView& view = *seen_.view(node);
   const cluster::ClusterNode& self = view.self();
-  if (!ReachesQuorum(node, Voters::kThatAdmitIt)) return false;
+  if (!ReachesQuorum(node, Voters::kThatAdmitIt)) return MustRecoverUncleanly(node);
   // A controller adds replicas at any time, and a new one may not have heard the other members.
   if (!self.history.has_data)
     return !watch_.bounds().keeps_quorum && MustLeadEmpty(seen_, disruptions_, node);
   if (self.is_primary()) return true;
   const std::optional<NodeNumber> primary = seen_.LastNumberOf(self.primary);
   if (!primary || records_[*primary].led_at == Instant::Past()) return false;
+  // A member of the in-sync set has every acknowledged write, also after a restart.
+  const cluster::SyncSet* const set = view.SyncSetOf(self.shard);
+  if (set != nullptr && in_sync_.IsMember(node, self.id, *set))
+    return !self.told.no_failover || !seen_.IsBarred(node);
   // Outside an in-sync set, a replica whose data is too old is not elected (cluster-replica-validity-factor).
   const Instant left = seen_[*primary].id == self.primary ? records_[*primary].led_at
                                                           : Instant{seen_[*primary].died_ns};
   // With norn's voters, data ages only while its primary could take writes (Y4 of shard_recovery.h).
   const bool stops_aging = view.electorate().norn_rules;
   if (seen_.Declines(node, stops_aging ? left : Instant::Never())) return false;
-  return view.SyncSetOf(self.shard) != nullptr ||
-         records_[node].replicated_at >= left - view.node_timeout();
+  return set != nullptr || records_[node].replicated_at >= left - view.node_timeout();
 }
 
 }  // namespace norn::scenarios

@@ -48,6 +48,7 @@ class Availability {
     int64_t offset = 0;
     Instant replicated_at = Instant::Past();  // in this life
     Instant led_at = Instant::Past();         // as a primary that reached a quorum
+    Instant down_since = Instant::Never();    // until its data id is seen again
   };
 
   enum class Voters : uint8_t { kAll, kThatAdmitIt };
@@ -59,6 +60,7 @@ class Availability {
   bool MayLead(NodeNumber node) const;
   bool MayAwaitMember(NodeNumber node) const;
   bool HearsOtherShards(NodeNumber node) const;
+  bool MustRecoverUncleanly(NodeNumber node) const;
   bool IsEligible(NodeNumber node) const;
   bool IsQuorum(uint32_t votes, NodeNumber of) const;
   void NoteDataId(NodeNumber node);

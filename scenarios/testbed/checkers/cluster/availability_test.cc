@@ -38,6 +38,11 @@ class SyncOutage : public PosedCluster {
     View(node).up = true;
     ++View(node).data_id;
   }
+  bool IsAbleToServeClients() {
+    Pass(PosedView::kNodeTimeout * 2);
+    observer_->availability().LookForClients();
+    return observer_->outages().able_since() != Instant::Never();
+  }
   bool IsOverdueAfter(Duration time) {
     Pass(time);
     return Failures(CheckId::kBoundedOutage) > 0;
@@ -111,6 +116,40 @@ TEST_F(SyncOutage, AFullCopyEndsAMembership) {
 TEST_F(SyncOutage, APrimaryThatLostWritesMustGiveWayToAMember) {
   RestartWithAnotherDataId(kPrimary, FilesKeep::kSome);
   EXPECT_TRUE(IsOverdueAfter(kLong));
+}
+
+TEST_F(SyncOutage, ARestartedMemberMustLeadWithoutItsPrimary) {
+  ASSERT_TRUE(IsAbleToServeClients());
+  Die(kPrimary);
+  RestartWithAnotherDataId(kReplica, FilesKeep::kAll);
+  Change(kReplica).told.no_failover = true;
+  EXPECT_TRUE(IsAbleToServeClients());
+  Die(kReplica, FilesKeep::kAll);
+  observer_->Begin(kReplica, cost::kFault | cost::kDataId);  // a power failure during its start
+  View(kReplica).up = true;
+  EXPECT_FALSE(IsAbleToServeClients());
+}
+
+TEST_F(SyncOutage, UncleanRecoveryAwaitsOnlyTheNodesOfTheSet) {
+  for (const NodeNumber node : {kPrimary, kReplica})
+    RestartWithAnotherDataId(node, FilesKeep::kSome);
+  EXPECT_FALSE(IsAbleToServeClients());
+  for (const NodeNumber node : {kPrimary, kReplica})
+    Host(node).SetOption("sync-unclean-recovery", "yes");
+  EXPECT_TRUE(IsAbleToServeClients());
+  Die(kReplica);
+  EXPECT_FALSE(IsAbleToServeClients());
+  Agree({kPrimary});
+  RestartWithAnotherDataId(kPrimary, FilesKeep::kSome);
+  EXPECT_TRUE(IsAbleToServeClients());
+}
+
+TEST_F(SyncOutage, ANodeWhoseDiskHangsCountsAsDown) {
+  ASSERT_TRUE(IsAbleToServeClients());
+  Host(kPrimary).disk().SetHung(true);
+  EXPECT_TRUE(IsAbleToServeClients());
+  Host(kReplica).disk().SetHung(true);
+  EXPECT_FALSE(IsAbleToServeClients());
 }
 
 TEST_F(SyncOutage, WritesMayBeRefusedOnlyWhileReplicasAreAway) {

@@ -39,6 +39,7 @@ inline constexpr Costs kNoWait = 1U << 19;     // it takes over without its prim
 inline constexpr Costs kDeath = 1U << 20;      // what the node had run and not answered
 inline constexpr Costs kCorrupt = 1U << 21;    // values may change in the node's files
 inline constexpr Costs kOldDataId = 1U << 22;  // the node vouches for files that were put back
+inline constexpr Costs kHung = 1U << 23;  // its disk has hung for so long that it counts as down
 inline constexpr Costs kLoadDeath = 1U << 24;  // it has died in a load, so no node need wait for it
 inline constexpr Costs kApart = 1U << 25;      // the writes of a forgotten node that is cut off
 inline constexpr Costs kRefuses = 1U << 26;    // its live host refuses connections for a second

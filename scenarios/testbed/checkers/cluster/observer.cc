@@ -86,7 +86,11 @@ void Observer::MayLackWrites(NodeNumber node) {
 
 void Observer::NoticeDeaths() {
   for (NodeNumber node = 0; node < seen_.size(); ++node) {
-    if (seen_[node].view != nullptr && seen_.view(node) == nullptr) Died(node);
+    if (seen_[node].view == nullptr || seen_.view(node) != nullptr) continue;
+    // The costs of a step say whether it may cost the node its data id.
+    const bool by_step =
+        HappenedAt(disruptions_, node, cost::kDeath | cost::kStop, Instant{seen_.now_ns()});
+    Died(node, by_step && outages_.bounds().synchronous ? FilesKeep::kAll : FilesKeep::kSome);
   }
 }
 

@@ -52,7 +52,8 @@ Instant OutageChecker::DueAt(absl::FunctionRef<bool(size_t node)> in_shard) cons
     steady_since = std::max(steady_since, disruption.began);
     if (disruption.ended <= able_at_) steady_since = std::max(steady_since, disruption.ended);
     // An order may begin a handover that times out.
-    if (!disruption.Has(cost::kFault))
+    const bool hangs = disruption.Has(cost::kHung) && disruption.ended == Instant::Never();
+    if (!disruption.Has(cost::kFault) && !hangs)
       waits_until = std::max(waits_until, Later(disruption.ended, kWaitOfSeveral));
     explained = std::max(explained, EndOfWaitForOperator(disruption));
     if (!disruption.Has(cost::kOutage)) continue;

@@ -186,6 +186,12 @@ class OutagesOfAShard {
     disruptions_.push_back({node, costs, began, began + Duration::Seconds(10), node == 0});
     return *this;
   }
+  // It does not end.
+  OutagesOfAShard& Began(size_t node, Costs costs) {
+    Did(node, costs);
+    disruptions_.back().ended = Instant::Never();
+    return *this;
+  }
   OutagesOfAShard& Able(bool able, int64_t second) {
     checker_.NoteAble(able, Instant{0} + Duration::Seconds(second));
     return *this;
@@ -248,6 +254,11 @@ TEST(OutageOfClients, TheLongWaitNeedsAMemberToWaitFor) {
   EXPECT_EQ(outages.Did(0, kAbsent).Did(1, kAbsent).Able(true, 21).Until(), 24);
   EXPECT_EQ(outages.AwaitsMember(25).Until(), 28);
   EXPECT_EQ(outages.Did(2, kAbsent, 11).AwaitsMember(60).Until(), 35);
+}
+
+TEST(OutageOfClients, ADiskThatHangsEarnsNoLongWait) {
+  EXPECT_EQ(OutagesOfAShard(false).Began(0, cost::kLate).Able(true, 13).Until(), 27);
+  EXPECT_EQ(OutagesOfAShard(false).Began(0, cost::kLate | cost::kHung).Able(true, 13).Until(), 16);
 }
 
 TEST(OutageOfClients, AClusterThatIsAbleServesWhateverItMayCost) {

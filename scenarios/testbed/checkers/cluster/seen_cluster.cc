@@ -160,22 +160,26 @@ bool SeenCluster::Declines(NodeNumber node, Instant ages_until) const {
   if (!self.told.no_failover) return false;
   const ServerHost& host = *hosts_[node];
   const Instant followed_at = nodes_[node].followed_at;
-  if (host.Option("cluster-replica-no-failover") == "yes" || host.is_told_to_end() ||
-      !self.history.has_data || followed_at == Instant::Past())
-    return true;
+  if (!self.history.has_data || followed_at == Instant::Past()) return true;
   const int64_t factor =
       ParseInt64(host.Option("cluster-replica-validity-factor")).value_or(kDefaultValidityFactor);
   const Duration age = std::min(ages_until, world_.now()) - followed_at;
-  if (factor > 0 && age.ns / factor > view(node)->node_timeout().ns) return true;
+  return (factor > 0 && age.ns / factor > view(node)->node_timeout().ns) || IsBarred(node);
+}
+
+bool SeenCluster::IsBarred(NodeNumber node) const {
+  const ServerHost& host = *hosts_[node];
+  if (host.Option("cluster-replica-no-failover") == "yes" || host.is_told_to_end()) return true;
   for (NodeNumber other = 0; other < size(); ++other) {
     if (view(other) != nullptr && nodes_[other].cluster_name == nodes_[node].cluster_name &&
-        view(other)->Find(self.id) == nullptr)
+        view(other)->Find(nodes_[node].id) == nullptr)
       return true;  // it has been forgotten
   }
   // An action that is no fault may have changed the node's options or its clock.
   return std::ranges::any_of(disruptions_, [&](const Disruption& one) {
     return one.Has(cost::kMending | cost::kRuin | cost::kApart) ||
-           (one.node == node && !one.Has(cost::kFault) && one.Overlaps(cost::kOutage, followed_at));
+           (one.node == node && !one.Has(cost::kFault) &&
+            one.Overlaps(cost::kOutage, nodes_[node].followed_at));
   });
 }
 

@@ -94,6 +94,8 @@ class SeenCluster {
   // Tells whether a replica announces `nofailover`, and the true state gives it a cause. `ages_until`: the time that the age of its
   // data is measured at; Never(): now.
   bool Declines(NodeNumber node, Instant ages_until = Instant::Never()) const;
+  // Tells whether the node may have a cause not to stand that does not lie in its data: an option, a shutdown or a FORGET.
+  bool IsBarred(NodeNumber node) const;
   // Returns the running primary of a running replica that has its copy and may be elected.
   std::optional<NodeNumber> ReplicatedPrimaryOf(NodeNumber node) const;
   // Tells whether messages pass between the two machines in both directions.

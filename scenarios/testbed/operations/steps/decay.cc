@@ -58,7 +58,7 @@ bool DecayNetwork(Stage& stage, faults::Wires& wires, const ScriptStep& step) {
   };
   if (had_successor && !site.scenario().HasReleases() &&
       std::ranges::none_of(stage.disruptions, is_other)) {
-    site.Judge(CheckId::kShardRecovers,
+    site.Judge(CheckId::kBoundedOutage,
                MembersOfOwnSet(site, step.node) != 1
                    ? ""
                    : fmt::format("node{} has removed its last replica from the in-sync set while "

@@ -12,11 +12,6 @@ namespace {
 // The wait for a member with later data, and an election.
 constexpr Duration kForceAfter = Duration::Seconds(14);
 
-bool RecoversByItself(const Site& site) {
-  const bool by_default = HasRealDefaults(site.settings().options);
-  return site.Option("sync-unclean-recovery", by_default ? "yes" : "no") == "yes";
-}
-
 }  // namespace
 
 void Repairer::Round() {
@@ -96,7 +91,7 @@ void Repairer::Force(size_t node) {
   // Y8 of shard_recovery.h needs no operator once all nodes are back.
   const bool is_whole = !site_.scenario().HasReleases() && stage_.fleet == nullptr &&
                         stage_.stopped.empty() && !stage_.Awaits(cost::kMending | cost::kVote);
-  if (is_whole && RecoversByItself(site_)) return;
+  if (is_whole && RecoversUncleanly(site_.settings().options)) return;
   Disruption& disruption = stage_.Begin(node, cost::kOverrules | cost::kWarned | cost::kOutage);
   stage_.Order(caller_, node, {"CLUSTER", "FAILOVER", takes_over ? "TAKEOVER" : "FORCE"});
   disruption.ended = site_.Now();

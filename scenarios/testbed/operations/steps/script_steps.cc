@@ -32,6 +32,8 @@ namespace {
 constexpr Duration kStopWithin = Duration::Seconds(40);
 constexpr Duration kStopLook = Duration::Millis(2);
 constexpr Duration kRestoreTakes = Duration::Millis(50);
+// A primary gives way when a disk operation has taken this long, or a node timeout (Y5 of shard_recovery.h).
+constexpr Duration kDiskPatience = Duration::Seconds(3);
 constexpr Duration kServiceLook = Duration::Millis(100);
 constexpr Duration kServiceAwaitedMax = Duration::Seconds(60);
 constexpr Duration kMomentsWithin = Duration::Seconds(4);
@@ -473,7 +475,15 @@ bool ScriptSteps::HangDisk(const ScriptStep& step) {
   if (disk.hung()) return stage_.Idle("the node has that fault already");
   Disruption& disruption = stage_.Begin(step.node, cost::kLate);
   disk.SetHung(true);
-  site_.Sleep(step.lasts);
+  const Instant until = site_.Now() + step.lasts;
+  const auto has_stalled = [&disk, before = disk.counters().slowed] {
+    return disk.counters().slowed > before;
+  };
+  if (site_.AwaitStep(until, has_stalled) && site_.Now() + kDiskPatience < until) {
+    site_.Sleep(kDiskPatience);
+    disruption.costs |= cost::kHung;
+  }
+  site_.Sleep(until - site_.Now());
   disk.SetHung(false);
   disruption.ended = site_.Now();
   return true;

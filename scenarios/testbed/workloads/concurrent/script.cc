@@ -38,11 +38,9 @@ constexpr Duration kHealWithin = Duration::Seconds(60);
 constexpr Duration kWatchPause = Duration::Millis(100);
 constexpr Duration kMendPause = Duration::Millis(400);
 
-// Tells whether the true state shows when the cluster is able to serve. An earlier release does not show its in-sync sets.
+// Tells whether the true state shows when the cluster is able to serve.
 bool ShowsAbility(const Site& site) {
-  const bool may_hide_sets = site.Option(kReleaseOption, kThisRelease) != kThisRelease &&
-                             site.Option("target-sync-replicas", "0") != "0";
-  if (!site.is_cluster() || may_hide_sets) return false;
+  if (!site.is_cluster()) return false;
   return std::ranges::none_of(site.settings().options, [&site](const auto& option) {
     if (option.first == "maxmemory") return !site.scenario().fleet.enabled();
     return (CostOfOption(option.first) & cost::kOutage) != 0 &&
