@@ -36,6 +36,8 @@ constexpr Duration kRestoreTakes = Duration::Millis(50);
 constexpr Duration kDiskPatience = Duration::Seconds(3);
 constexpr Duration kServiceLook = Duration::Millis(100);
 constexpr Duration kServiceAwaitedMax = Duration::Seconds(60);
+// Less than Repairer waits before it forces a failover.
+constexpr Duration kVoteAwaitedMax = Duration::Seconds(8);
 constexpr Duration kMomentsWithin = Duration::Seconds(4);
 // A step that chooses its node is not left out then, so it need not wait as long.
 constexpr Duration kLiveMomentsWithin = Duration::Millis(1500);
@@ -87,6 +89,7 @@ bool ScriptSteps::Perform(ScriptStep step, const std::optional<faults::PlannedFa
   for (ServerHost* const host : site_.settings().hosts) host->delays().Enable();
   const bool had_effect = AimAndPerform(std::move(step), planned);
   finite_steps_ -= finite;
+  if (finite > 0) steps_end_at_ = std::max(steps_end_at_, site_.Now());
   return had_effect;
 }
 
@@ -112,6 +115,7 @@ bool ScriptSteps::AimAndPerform(ScriptStep step,
   if (!hit) return stage_.Idle("left out, as its moment did not come: " + StepText(step));
   stage_.Tell(fmt::format("at node{}: {}", *hit, StepText(step)));
   step.node = *hit;
+  if (step.lasts != kForever) steps_end_at_ = std::max(steps_end_at_, site_.Now() + step.lasts);
   if (step.at_protocol_step) stage_.only_planned &= IsPlanned(step);
   return FaultKindOf(step) ? Inject(step, planned) : Dispatch(step);
 }
@@ -400,6 +404,16 @@ void ScriptSteps::AwaitOtherSteps() {
   }
 }
 
+// Tells whether the true state does not let the cluster serve, although the steps that end by themselves are over.
+bool ScriptSteps::NeedsStoppedNodes() const {
+  const Instant able_at = stage_.outages.able_at();
+  if (able_at == Instant::Past()) return true;  // the true state does not show it
+  // A node that has restarted votes after one node timeout.
+  const Duration returns_within =
+      std::min(site_.settings().node_timeout, kVoteAwaitedMax) + Duration::Seconds(2);
+  return !stage_.WasAbleRecently() && site_.Now() > steps_end_at_ + returns_within;
+}
+
 // Waits until all tags take writes without the node. False: the cluster cannot do without it, so an operator starts it again.
 bool ScriptSteps::ServesWithout(size_t node) {
   // By then the others have noticed the failure.
@@ -408,12 +422,13 @@ bool ScriptSteps::ServesWithout(size_t node) {
     return std::min(std::ranges::min(stage_.served_at), stage_.outages.able_at()) >= noticed;
   };
   while (!is_served() && site_.Now() < noticed + kServiceAwaitedMax &&
-         (site_.Now() < noticed + kServiceLook * 3 || stage_.WasAbleRecently())) {
+         (site_.Now() < noticed + kServiceLook * 3 || !NeedsStoppedNodes())) {
     site_.Sleep(kServiceLook);
   }
   // A provider destroys the disk, and no later step can bring it back.
   const bool fleet_needs_it = stage_.fleet != nullptr && stage_.stopped.size() > 1;
-  if (!is_served() || fleet_needs_it || IsLastEndpoint(stage_, node))
+  const bool is_needed = !is_served() && !stage_.WasAbleRecently();
+  if (is_needed || fleet_needs_it || IsLastEndpoint(stage_, node))
     return stage_.Idle(fmt::format("node{} starts again, because the cluster needs it", node));
   return true;
 }
@@ -431,8 +446,11 @@ void ScriptSteps::KeepDown(Disruption& disruption) {
 }
 
 void ScriptSteps::RestartNeededNodes() {
-  // The manual's recipes that Repairer follows begin with "start the lost nodes if you can".
-  if (!stage_.Awaits(cost::kMending) && stage_.WasAbleRecently()) return;
+  // The manual's recipes that Repairer follows begin with "start the lost nodes if you can". A cluster that is able serves before that.
+  const bool is_repaired_now =
+      stage_.Awaits(cost::kMending) &&
+      (!stage_.WasAbleRecently() || std::ranges::min(stage_.served_at) > steps_end_at_);
+  if (!is_repaired_now && !NeedsStoppedNodes()) return;
   const std::vector<Disruption*> restarted = std::exchange(endless_, {});
   for (const Disruption* const disruption : restarted) {
     stage_.Tell(fmt::format("node{} starts again, because the cluster needs it", disruption->node));

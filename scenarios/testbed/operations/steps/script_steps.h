@@ -57,6 +57,7 @@ class ScriptSteps {
             Costs more = cost::kNothing);
   bool AwaitRestart(const ScriptStep& step, Disruption& disruption);
   void AwaitOtherSteps();
+  bool NeedsStoppedNodes() const;
   bool ServesWithout(size_t node);
   void KeepDown(Disruption& disruption);
   bool Replace(const ScriptStep& step, const DataFiles& files, const StoredWrites::Files& stored);
@@ -85,6 +86,7 @@ class ScriptSteps {
   std::map<size_t, Disruption*> terminating_;  // by node: it has got SIGTERM, and has not ended
   std::vector<Disruption*> endless_;           // of the nodes that stay down
   size_t finite_steps_ = 0;                    // steps in progress that do not last forever
+  Instant steps_end_at_ = {};                  // of those that have begun, as far as is known
   std::function<void()> check_recovery_;       // of the step `force-recovery`
 };
 
