@@ -4,6 +4,7 @@
 #include <string>
 #include <utility>
 #include "scenarios/testbed/run/fault_costs.h"
+#include "scenarios/testbed/spec/check_choice.h"
 #include "scenarios/testbed/spec/shard_zones.h"
 
 namespace norn::scenarios {
@@ -60,7 +61,7 @@ std::unique_ptr<Observer> MakeObserver(const Scenario& scenario, const Drawn& dr
   observer->CheckWrites(writes, record.history);
   // Polling would be most of the time of a run with a loaded engine.
   const bool may_load = scenario.upgrade.enabled() || scenario.drill.enabled();
-  if (layout.shards == 0 || (may_load && !Observer::NeedsPolling(scenario)))
+  if (layout.shards == 0 || (may_load && !IsEnforced(CheckId::kBestPromotions, scenario)))
     observer->LookOnlyAtChanges();
   return observer;
 }

@@ -3,7 +3,6 @@
 #include <utility>
 
 #include <algorithm>
-#include "scenarios/testbed/spec/check_choice.h"
 
 namespace norn::scenarios {
 namespace {
@@ -29,10 +28,6 @@ Observer::Observer(sim::World& world, std::vector<ServerHost*> hosts, std::vecto
       ties_go_to_data_(seen_, tallies),
       outages_(bounds, disruptions_, tallies),
       availability_(seen_, std::move(watched), disruptions_, outages_) {}
-
-bool Observer::NeedsPolling(const Scenario& scenario) {
-  return IsEnforced(CheckId::kBestPromotions, scenario);
-}
 
 WriteChecker& Observer::CheckWrites(const WriteChecker::Settings& settings,
                                     const ClusterHistory& history) {

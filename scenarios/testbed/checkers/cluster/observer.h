@@ -29,8 +29,6 @@
 
 namespace norn::scenarios {
 
-struct Scenario;
-
 class Observer {
  public:
   // `hosts`: by node number. `watched`: slots that are to be served.
@@ -39,8 +37,7 @@ class Observer {
   Observer(const Observer&) = delete;
   Observer& operator=(const Observer&) = delete;
 
-  // Tells whether the scenario has a check that needs every node read again and again. If not, a run may call LookOnlyAtChanges.
-  static bool NeedsPolling(const Scenario& scenario);
+  // Ends the polling of all nodes, which only best_promotions needs.
   void LookOnlyAtChanges() { polls_ = false; }
 
   // Has the writes of that history checked. Call before the first Look.

@@ -200,7 +200,6 @@ void OutageChecker::EndPause(size_t index, int64_t now_ns) {
   ++tally.examined;
   ++At(tallies_, CheckId::kNoneRefused).examined;
   const int64_t lasted_ns = now_ns - since_ns;
-  longest_pause_ns_ = std::max(longest_pause_ns_, lasted_ns);
   if (lasted_ns <= bounds_.pause_ns) return;
   tally.Fail(fmt::format(
       "a manual failover held writes of {} back for {:.0f} ms, from {:.3f} s to "

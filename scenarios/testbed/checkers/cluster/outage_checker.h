@@ -93,7 +93,6 @@ class OutageChecker {
   void Refused(uint32_t by, const std::string& error, int64_t now_ns);
   // When to look again: soon while a slot is not served.
   int64_t next_ns() const { return next_ns_; }
-  int64_t longest_pause_ns() const { return longest_pause_ns_; }
 
  private:
   struct Slot {
@@ -132,7 +131,6 @@ class OutageChecker {
   int64_t trouble_ns_ = INT64_MIN / 2;
   int64_t next_ns_ = 0;
   int64_t latest_wait_ns_ = 0;  // when the wait of any slot last began
-  int64_t longest_pause_ns_ = 0;
 };
 
 }  // namespace norn::scenarios

@@ -120,7 +120,6 @@ TEST_F(OutageCheckerTest, APauseByHandIsShort) {
   See(kServed, 10205, 10300);
   EXPECT_EQ(Examined(CheckId::kShortPause), 1u);
   EXPECT_EQ(Failures(CheckId::kShortPause), 0u);
-  EXPECT_EQ(watch_.longest_pause_ns(), 100 * kMs);
 }
 
 TEST_F(OutageCheckerTest, ALongPauseByHandIsFound) {

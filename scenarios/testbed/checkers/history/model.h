@@ -73,9 +73,6 @@ bool IsRefused(std::string_view replies_of_transaction);
 // True for what changes no key in whatever state it runs: reads, and transactions that were refused.
 bool NeverWrites(const Operation& operation);
 
-// True when the model knows the command.
-bool ModelKnows(std::string_view command);
-
 // One command on an exact state: the bytes that a server answers. `now` is where deadlines are set from.
 struct ModelReply {
   std::string bytes;

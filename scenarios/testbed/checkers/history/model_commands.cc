@@ -326,10 +326,6 @@ ModelReply TimeToLive(const Call& c, int64_t unit_ns) {
 
 }  // namespace
 
-bool ModelKnows(std::string_view command) {
-  return command == "TTL" || command == "PTTL" || FindRow(command) != nullptr;
-}
-
 ModelReply ApplyCommand(ModelDb& db, const Words& words, int resp, const Window& now,
                         const ClockError& clock) {
   const Call call{db, words, resp, now, clock};

@@ -18,7 +18,6 @@ TEST(PastCommands, TheModelLosesTheKeyWithEach) {
     const Words words = PastCommand("k", "v", prng);
     ModelDb db;
     db["k"] = {"old", std::nullopt};
-    EXPECT_TRUE(ModelKnows(words[0])) << words[0];
     ApplyCommand(db, words, 2, Window{}, ClockError{});
     EXPECT_TRUE(db.empty()) << words[0];
     kinds.insert(words[0] + (words.size() > 3 ? " " + words[words.size() - 2] : ""));
