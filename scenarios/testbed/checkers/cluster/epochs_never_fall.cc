@@ -16,11 +16,13 @@ void EpochsNeverFall::See(const Sighting& sighting) {
                       memory.config.end());
 }
 
-// Only those of the last moment may be forgotten, not the earlier ones below them.
+// Only those of the last moment may be forgotten, not the earlier ones below them. A starting node may learn such an epoch
+// again before it is first seen, so its time begins anew.
 void EpochsNeverFall::Judge(const Sighting& sighting, std::string_view name, uint64_t epoch,
                             Epochs& had) {
+  std::erase_if(had, [&](const auto& entry) { return seen_.MayForget(sighting, entry.second); });
   const auto above = had.upper_bound(epoch);
-  if (above != had.end() && !seen_.MayForget(sighting, above->second)) {
+  if (above != had.end()) {
     seen_.Fail(tally_, sighting.node,
                fmt::format("{} epoch {} after {}", name, epoch, above->first));
   }

@@ -199,6 +199,19 @@ TEST_F(ObserverTest, AnEpochOfTheLastMomentDoesNotExcuseEarlierOnes) {
   EXPECT_EQ(Failures(CheckId::kEpochsNeverFall), 1u);
 }
 
+TEST_F(ObserverTest, AnEpochThatWasLearnedAgainDuringAStartMayBeForgottenAgain) {
+  files_[0].current_epoch = 9;
+  BeginAll();
+  observer_->Died(0);
+  members_[0] = nullptr;
+  world_.RunFor(Duration::Seconds(1));
+  Begin(0);
+  observer_->Died(0);
+  files_[0].current_epoch = 5;
+  Begin(0);
+  EXPECT_EQ(Failures(CheckId::kEpochsNeverFall), 0u);
+}
+
 TEST_F(ObserverTest, ALifeThatEndsBeforeItBeginsForgetsNothingMore) {
   files_[0].current_epoch = 9;
   BeginAll();
