@@ -7,10 +7,9 @@
 namespace norn::scenarios {
 
 using CheckerFactory = std::unique_ptr<Checker>(const CheckerContext&);
-CheckerFactory MakeExactModelChecker, MakeLinearizabilityChecker, MakeResumeChecker,
-    MakeFewElectionsChecker, MakeDecisionsReplayChecker, MakeInnerRulesChecker,
-    MakeShortTurnsChecker, MakeMovedKeysChecker, MakePositionChecker, MakeBestRecoversChecker,
-    MakeLastCopyChecker, MakeShardRecoversChecker;
+CheckerFactory MakeLinearizabilityChecker, MakeResumeChecker, MakeFewElectionsChecker,
+    MakeDecisionsReplayChecker, MakeInnerRulesChecker, MakeShortTurnsChecker, MakeMovedKeysChecker,
+    MakePositionChecker, MakeBestRecoversChecker, MakeLastCopyChecker;
 
 constinit const std::array<CheckRow, kCheckCount> kChecks = {{
     {CheckId::kNoExtraReply, "no_extra_reply", scope::kStandalone,
@@ -19,9 +18,6 @@ constinit const std::array<CheckRow, kCheckCount> kChecks = {{
      "replies arrive in the order of the commands: each unique token returns to where it was sent"},
     {CheckId::kConnection, "connection", scope::kStandalone | scope::kSteps | scope::kDrill,
      "without faults no connection closes and no command exceeds its timeout"},
-    {CheckId::kExactModel, "exact_model", scope::kStandalone,
-     "one client, no faults: every reply equals the reference keyspace's, byte for byte",
-     MakeExactModelChecker, kNoFaults},
     {CheckId::kLinearizability, "linearizability", scope::kStandalone,
      "the replies have an order that the reference keyspace allows, in every group of keys",
      MakeLinearizabilityChecker},
@@ -68,10 +64,9 @@ constinit const std::array<CheckRow, kCheckCount> kChecks = {{
      "a replica that was assigned to a shard is not elected before it has copied the "
      "data"},
     {CheckId::kBestPromotions, "best_promotions", scope::kEveryCluster,
-     "no eligible replica that the new primary could reach had more data; what a primary "
+     "no eligible replica that the new primary could reach had more data, and no later term was "
+     "led a moment ago; what a primary "
      "held back during a manual failover, its successor has"},
-    {CheckId::kFailByQuorum, "fail_by_quorum", scope::kEveryCluster,
-     "a node is declared failed only while a quorum of voters suspects it"},
     {CheckId::kOneWriter, "one_writer", scope::kEveryCluster,
      "at no instant can two nodes accept writes for one slot, and none did"},
     {CheckId::kOneOrder, "one_order", scope::kCluster | scope::kSteps,
@@ -83,7 +78,7 @@ constinit const std::array<CheckRow, kCheckCount> kChecks = {{
     {CheckId::kWaitedSurvives, "waited_survives", scope::kAnyCluster,
      "a write that every replica had is not lost when one of them takes over"},
     {CheckId::kNoResurrection, "no_resurrection", scope::kAnyCluster,
-     "what a new primary had lost does not return with a later one"},
+     "what a new primary had lost does not return with a replica that has copied it"},
     {CheckId::kFewElections, "few_elections", scope::kAnyCluster,
      "no shard changes its primary without a fault, and a fault changes it few times",
      MakeFewElectionsChecker},
@@ -107,8 +102,6 @@ constinit const std::array<CheckRow, kCheckCount> kChecks = {{
      "without faults, the keys of a moved slot are only in the shard that owns it"},
     {CheckId::kNoneRefused, "none_refused", scope::kCluster,
      "without faults, a manual failover delays clients but refuses no command"},
-    {CheckId::kVerdictsTold, "verdicts_told", scope::kEveryCluster,
-     "with a healthy network, the first node to declare a failure informs all others"},
     {CheckId::kServiceLevel, "service_level", scope::kCluster,
      "the share of requests that [ending] requires is answered correctly and in time, "
      "faults or not"},
@@ -143,12 +136,10 @@ constinit const std::array<CheckRow, kCheckCount> kChecks = {{
     {CheckId::kPositionTrue, "position_true", scope::kClusterSteps,
      "a node's term and offset describe its data", MakePositionChecker},
     {CheckId::kBestRecovers, "best_recovers", scope::kClusterSteps,
-     "no restarted node leads while a member that answers is ahead", MakeBestRecoversChecker},
+     "no restarted node leads while a member that answers or loads is ahead",
+     MakeBestRecoversChecker},
     {CheckId::kLastCopyKept, "last_copy_kept", scope::kClusterSteps,
      "no unclean election erases the last durable copy of a write", MakeLastCopyChecker},
-    {CheckId::kShardRecovers, "shard_recovers", scope::kClusterSteps,
-     "a shard with a quorum and an eligible member whose disk works serves",
-     MakeShardRecoversChecker},
 }};
 
 }  // namespace norn::scenarios

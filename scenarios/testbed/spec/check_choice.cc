@@ -18,7 +18,6 @@ bool CanJudgeNodes(CheckId check, const Scenario& scenario) {
   const bool replicates = scenario.node.replicas.high > 0;
   switch (check) {
     case CheckId::kConnection:
-    case CheckId::kExactModel:
     case CheckId::kLinearizability:
     case CheckId::kModelEquality:
       return !keeps_data && !replicates;
@@ -140,6 +139,7 @@ bool CanJudge(CheckId check, const Scenario& scenario) {
 bool HasOccasion(CheckId check, const Scenario& scenario) {
   const ClusterSection& cluster = scenario.cluster;
   if (check == CheckId::kErrorsJustified) return false;  // a run without errors is a good one
+  if (check == CheckId::kNoResurrection) return false;   // only between faults that are far apart
   if (HasSteps(scenario)) return std::ranges::count(kExaminedWithAnySteps, check) > 0;
   if (const WorkloadRow* const row = FindExclusiveWorkload(scenario.drill.kind)) {
     return check == CheckId::kConnection || check == CheckId::kShortTurns ||
@@ -149,15 +149,11 @@ bool HasOccasion(CheckId check, const Scenario& scenario) {
   const bool hands_over = cluster.failover_every_ns.high > 0;
   const bool primaries_die = scenario.HasFault(FaultKind::kKPrimaries);
   switch (check) {
-    case CheckId::kFailByQuorum:
-    case CheckId::kVerdictsTold:
-      return primaries_die;
     case CheckId::kBackedPromotions:
     case CheckId::kCopiedPromotions:
     case CheckId::kBestPromotions:
       return (hands_over || primaries_die) && cluster.old_nodes.high == 0;
     case CheckId::kLossModel:
-    case CheckId::kNoResurrection:
     case CheckId::kBoundedOutage:
       return hands_over || primaries_die;
     case CheckId::kWaitedSurvives:

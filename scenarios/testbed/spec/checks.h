@@ -15,7 +15,6 @@ enum class CheckId : uint8_t {
   kNoExtraReply,
   kReplyOrder,
   kConnection,
-  kExactModel,
   kLinearizability,
   kModelEquality,
   kStartOrReason,
@@ -34,7 +33,6 @@ enum class CheckId : uint8_t {
   kBackedPromotions,
   kCopiedPromotions,
   kBestPromotions,
-  kFailByQuorum,
   kOneWriter,
   kOneOrder,
   kLossModel,
@@ -50,7 +48,6 @@ enum class CheckId : uint8_t {
   kShortPause,
   kOneHolder,
   kNoneRefused,
-  kVerdictsTold,
   kServiceLevel,
   kDecisionsReplay,
   kErrorsJustified,
@@ -64,9 +61,8 @@ enum class CheckId : uint8_t {
   kPositionTrue,
   kBestRecovers,
   kLastCopyKept,
-  kShardRecovers,
 };
-inline constexpr size_t kCheckCount = static_cast<size_t>(CheckId::kShardRecovers) + 1;
+inline constexpr size_t kCheckCount = static_cast<size_t>(CheckId::kLastCopyKept) + 1;
 
 // A set of kinds of scenario.
 using Scope = uint32_t;

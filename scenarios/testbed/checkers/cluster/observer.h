@@ -2,7 +2,7 @@
 // Sees into all nodes of a cluster between steps, as no node can, and feeds the checks of what must be true of all of them at once.
 // Judges nothing itself. Keeps the disruptions and the terms of the run.
 //
-// The checks see a node when it has changed (seen_cluster.h); suspicions, which change nothing that it saves, once a millisecond.
+// The checks see a node when it has changed (seen_cluster.h), and its data every 10 ms.
 
 #include <cstdint>
 #include <optional>
@@ -15,7 +15,6 @@
 #include "scenarios/testbed/checkers/cluster/data_book.h"
 #include "scenarios/testbed/checkers/cluster/epochs_never_fall.h"
 #include "scenarios/testbed/checkers/cluster/forgotten_stays.h"
-#include "scenarios/testbed/checkers/cluster/loss_book.h"
 #include "scenarios/testbed/checkers/cluster/one_claimant.h"
 #include "scenarios/testbed/checkers/cluster/operator_commands.h"
 #include "scenarios/testbed/checkers/cluster/outage_checker.h"
@@ -24,14 +23,11 @@
 #include "scenarios/testbed/checkers/cluster/rivals.h"
 #include "scenarios/testbed/checkers/cluster/seen_cluster.h"
 #include "scenarios/testbed/checkers/cluster/takeover_tracker.h"
-#include "scenarios/testbed/checkers/cluster/verdicts.h"
 #include "scenarios/testbed/checkers/cluster/vote_once.h"
 #include "scenarios/testbed/checkers/cluster/write_checker.h"
 #include "scenarios/testbed/checkers/history/reigns.h"
 
 namespace norn::scenarios {
-
-struct Scenario;
 
 class Observer {
  public:
@@ -41,8 +37,7 @@ class Observer {
   Observer(const Observer&) = delete;
   Observer& operator=(const Observer&) = delete;
 
-  // Tells whether the scenario has a check that needs every node read again and again. If not, a run may call LookOnlyAtChanges.
-  static bool NeedsPolling(const Scenario& scenario);
+  // Ends the polling of all nodes, which only best_promotions needs.
   void LookOnlyAtChanges() { polls_ = false; }
 
   // Has the writes of that history checked. Call before the first Look.
@@ -84,10 +79,8 @@ class Observer {
   // The node answered a client with that error.
   void Refused(NodeNumber by, const std::string& error) { availability_.Refused(by, error); }
 
-  // The node is about to be killed, and Died comes too late to see whom it suspects.
-  void NoteSuspicions(NodeNumber node) { SeeSuspicions(node); }
   // As WriteChecker::CheckTerms.
-  WriteFate CheckTerms(Costs exempting);
+  WriteFate CheckTerms(Costs exempting) { return writes_->CheckTerms(reigns_, exempting); }
 
   // ---- what is known ----
 
@@ -103,7 +96,6 @@ class Observer {
   OutageChecker& outages() { return outages_; }
   Availability& availability() { return availability_; }
   const Reigns& reigns() const { return reigns_; }
-  const LossBook& losses() const { return losses_; }
   uint64_t promotions() const { return promotions_; }
   // Full copies for replicas that were begun.
   uint64_t full_copies() const { return full_copies_; }
@@ -119,13 +111,11 @@ class Observer {
   void See(const Sighting& sighting);
   void SeePromotion(const Sighting& winner);
   void SeeData();
-  void SeeSuspicions(NodeNumber by);
 
   Disruptions disruptions_;
   SeenCluster seen_;
   CheckTallies& tallies_;
   Reigns reigns_;
-  LossBook losses_{seen_};
   OperatorCommands commands_{seen_};
   ReturnedNodes returned_{seen_};
   CopyBook copies_;
@@ -133,7 +123,6 @@ class Observer {
   Rivals rivals_;
   bool polls_ = true;
   int64_t data_at_ns_ = 0;
-  int64_t suspicions_at_ns_ = 0;
   uint64_t promotions_ = 0;
   uint64_t changes_ = 0;
   uint64_t full_copies_ = 0;
@@ -147,8 +136,6 @@ class Observer {
   BackedPromotions backed_promotions_;
   OneWriter one_writer_;
   TiesGoToData ties_go_to_data_;
-  FailByQuorum fail_by_quorum_;
-  VerdictsTold verdicts_told_;
   OutageChecker outages_;
   Availability availability_;
   std::optional<WriteChecker> writes_;

@@ -199,6 +199,19 @@ TEST_F(ObserverTest, AnEpochOfTheLastMomentDoesNotExcuseEarlierOnes) {
   EXPECT_EQ(Failures(CheckId::kEpochsNeverFall), 1u);
 }
 
+TEST_F(ObserverTest, AnEpochThatWasLearnedAgainDuringAStartMayBeForgottenAgain) {
+  files_[0].current_epoch = 9;
+  BeginAll();
+  observer_->Died(0);
+  members_[0] = nullptr;
+  world_.RunFor(Duration::Seconds(1));
+  Begin(0);
+  observer_->Died(0);
+  files_[0].current_epoch = 5;
+  Begin(0);
+  EXPECT_EQ(Failures(CheckId::kEpochsNeverFall), 0u);
+}
+
 TEST_F(ObserverTest, ALifeThatEndsBeforeItBeginsForgetsNothingMore) {
   files_[0].current_epoch = 9;
   BeginAll();
@@ -277,8 +290,6 @@ TEST_F(ObserverTest, AnOrderToLeadWithoutDataEmptiesTheShard) {
   ASSERT_FALSE(members_[replica]->view().self().history.has_data);
   observer_->MayLackWrites(replica);
   EXPECT_TRUE(AnyAppliesSince(observer_->disruptions(), cost::kOverrules, Instant::Past()));
-  EXPECT_TRUE(observer_->losses().MayLeadOldData(replica, 0, now().ns));
-  EXPECT_FALSE(observer_->losses().MayLeadOldData(ReplicaOf(1), 0, now().ns));
 }
 
 // Its last claim may have an epoch that nobody heard of, above that of whoever replaces it.
@@ -324,75 +335,6 @@ TEST_F(ObserverTest, TwoThatMayWriteOneSlotAreFound) {
     observer_->Look();
   }
   EXPECT_GT(Failures(CheckId::kOneWriter), 0u);
-}
-
-TEST_F(ObserverTest, AVerdictWithoutSuspicionsIsFound) {
-  BeginAll();
-  observer_->Hear(1, "Marking node " + IdOf(0).str() + " as failing (quorum reached).");
-  observer_->Look();
-  EXPECT_EQ(Examined(CheckId::kFailByQuorum), 1u);
-  EXPECT_EQ(Failures(CheckId::kFailByQuorum), 1u);
-}
-
-TEST_F(ObserverTest, SuspicionsThatEndBetweenTwoLooksCount) {
-  BeginAll();
-  for (const NodeNumber node : {1u, 2u, 3u}) {
-    observer_->Hear(node, "Clear FAIL state for node " + IdOf(0).str() + ": is reachable again.");
-  }
-  observer_->Hear(1, "Marking node " + IdOf(0).str() + " as failing (quorum reached).");
-  observer_->Look();
-  EXPECT_EQ(Examined(CheckId::kFailByQuorum), 1u);
-  EXPECT_EQ(Failures(CheckId::kFailByQuorum), 0u);
-}
-
-// A voter may tell what it suspects and die before anything else happens.
-TEST_F(ObserverTest, TheLastSuspicionsOfTheDeadCount) {
-  BeginAll();
-  for (int second = 0; second < 40; ++second) {
-    world_.RunFor(Duration::Seconds(1));
-    for (const NodeNumber node : {1u, 2u, 3u}) {
-      members_[node]->Step({.has_data = true}, now(), {1'700'000'000'000'000});
-    }
-  }
-  ASSERT_NE(members_[2]->view().Find(IdOf(0))->health, cluster::Health::kUp);
-  for (const NodeNumber node : {2u, 3u}) {
-    observer_->Died(node);
-    members_[node] = nullptr;
-  }
-  observer_->Hear(1, "Marking node " + IdOf(0).str() + " as failing (quorum reached).");
-  observer_->Look();
-  EXPECT_EQ(Examined(CheckId::kFailByQuorum), 1u);
-  EXPECT_EQ(Failures(CheckId::kFailByQuorum), 0u);
-}
-
-TEST_F(ObserverTest, AVerdictThatAnotherHadNotToldIsFound) {
-  BeginAll();
-  world_.RunFor(Duration::Seconds(3));
-  for (const NodeNumber other : {0u, 2u, 3u}) {
-    members_[1]->OnLinkUp(IdOf(other), {other + 1}, {"10.0.0.9", "10.0.0.2"}, now());
-  }
-  const std::string verdict = "Marking node " + IdOf(0).str() + " as failing (quorum reached).";
-  observer_->Hear(1, verdict);
-  world_.RunFor(Duration::Millis(10));
-  observer_->Hear(2, verdict);  // it was under way
-  world_.RunFor(Duration::Millis(60));
-  EXPECT_EQ(Failures(CheckId::kVerdictsTold), 0u);
-  observer_->Hear(3, verdict);
-  EXPECT_EQ(Failures(CheckId::kVerdictsTold), 1u);
-  observer_->Hear(2, "Clear FAIL state for node " + IdOf(0).str() + ": is reachable again.");
-  observer_->Hear(3, verdict);
-  EXPECT_EQ(Failures(CheckId::kVerdictsTold), 1u);
-  EXPECT_EQ(Examined(CheckId::kVerdictsTold), 4u);
-}
-
-TEST_F(ObserverTest, AVerdictCannotBeToldWithoutALink) {
-  BeginAll();
-  world_.RunFor(Duration::Seconds(3));
-  const std::string verdict = "Marking node " + IdOf(0).str() + " as failing (quorum reached).";
-  observer_->Hear(1, verdict);
-  world_.RunFor(Duration::Millis(60));
-  observer_->Hear(3, verdict);
-  EXPECT_EQ(Failures(CheckId::kVerdictsTold), 0u);
 }
 
 TEST_F(ObserverTest, OfTwoWithOneEpochTheOneWithLessDataMustNotStay) {

@@ -52,7 +52,8 @@ Instant OutageChecker::DueAt(absl::FunctionRef<bool(size_t node)> in_shard) cons
     steady_since = std::max(steady_since, disruption.began);
     if (disruption.ended <= able_at_) steady_since = std::max(steady_since, disruption.ended);
     // An order may begin a handover that times out.
-    if (!disruption.Has(cost::kFault))
+    const bool hangs = disruption.Has(cost::kHung) && disruption.ended == Instant::Never();
+    if (!disruption.Has(cost::kFault) && !hangs)
       waits_until = std::max(waits_until, Later(disruption.ended, kWaitOfSeveral));
     explained = std::max(explained, EndOfWaitForOperator(disruption));
     if (!disruption.Has(cost::kOutage)) continue;
@@ -199,7 +200,6 @@ void OutageChecker::EndPause(size_t index, int64_t now_ns) {
   ++tally.examined;
   ++At(tallies_, CheckId::kNoneRefused).examined;
   const int64_t lasted_ns = now_ns - since_ns;
-  longest_pause_ns_ = std::max(longest_pause_ns_, lasted_ns);
   if (lasted_ns <= bounds_.pause_ns) return;
   tally.Fail(fmt::format(
       "a manual failover held writes of {} back for {:.0f} ms, from {:.3f} s to "

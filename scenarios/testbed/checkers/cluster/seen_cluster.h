@@ -94,6 +94,8 @@ class SeenCluster {
   // Tells whether a replica announces `nofailover`, and the true state gives it a cause. `ages_until`: the time that the age of its
   // data is measured at; Never(): now.
   bool Declines(NodeNumber node, Instant ages_until = Instant::Never()) const;
+  // Tells whether the node may have a cause not to stand that does not lie in its data: an option, a shutdown or a FORGET.
+  bool IsBarred(NodeNumber node) const;
   // Returns the running primary of a running replica that has its copy and may be elected.
   std::optional<NodeNumber> ReplicatedPrimaryOf(NodeNumber node) const;
   // Tells whether messages pass between the two machines in both directions.
@@ -103,8 +105,6 @@ class SeenCluster {
   // Tells whether the link's bandwidth is too low to bring the replica what it lacks within that time.
   bool LacksBandwidth(NodeNumber replica, NodeNumber primary, Duration within) const;
   bool HasHalfOpen(NodeNumber one, NodeNumber other) const;
-  // Tells whether a bit has flipped in that direction.
-  bool WasCorrupted(NodeNumber from, NodeNumber to) const;
   // Tells whether the node has just started, and may have died before it saved or told what it came to at `since_ns`.
   bool MayForget(const Sighting& sighting, int64_t since_ns) const;
   // Returns the latest file version that is known to be on disk. Another release's engine does not tell, so on a slowed disk none is.

@@ -12,8 +12,6 @@ namespace {
 constexpr Duration kReplicationLagMax = Duration::Seconds(1);
 // The voters know what a node has had for this long.
 constexpr Duration kGossipTime = Duration::Millis(300);
-// A manual failover ends by then, one way or the other (cluster-manual-failover-timeout).
-constexpr Duration kManualFailoverMax = Duration::Seconds(6);
 // A primary without data waits at least 10 s for a silent member (recovery.md). The checker sees the start of that a little late.
 constexpr Duration kSilentMemberWait = Duration::Millis(9700);
 
@@ -237,8 +235,7 @@ std::string WriteChecker::CheckPresence(const ListRead& read, WriteId id) {
   return "";
 }
 
-WriteFate WriteChecker::CheckTerms(const Reigns& terms, OrderRules::NodeTest may_lead_old_data,
-                                   Costs exempting) {
+WriteFate WriteChecker::CheckTerms(const Reigns& terms, Costs exempting) {
   CheckNewReads();
   CatchUp();
   const auto forgot = [this](NodeNumber node, int64_t from_ns, int64_t to_ns) {
@@ -260,9 +257,8 @@ WriteFate WriteChecker::CheckTerms(const Reigns& terms, OrderRules::NodeTest may
       history_, terms,
       {.may_be_lost = may_be_lost,
        .forgot = forgot,
-       .may_lead_old_data = std::move(may_lead_old_data),
+       .kept_copy = std::bind_front(&WriteChecker::KeptCopyOf, this),
        .seemed_closed = seemed_closed,
-       .restarts_lose = !settings_.restarts_keep,
        .synchronous = settings_.synchronous,
        .checked_until_ns = first_ns(exempting),
        .synchronous_until_ns = first_ns(cost::kPromise | cost::kWarned | rolled_back)},
@@ -316,6 +312,15 @@ Instant WriteChecker::DueAtReplica(const Takeover& takeover, WriteId id) const {
     if (span.until >= std::max(span.from, KnownAt(id)) + kReplicationLagMax) due = span.until;
   }
   return due;
+}
+
+bool WriteChecker::KeptCopyOf(NodeNumber replica, NodeNumber primary, int64_t from_ns,
+                              int64_t to_ns) const {
+  constexpr Costs kLosses = cost::kDeath | cost::kStop | cost::kOlderCopy | cost::kCopy;
+  return std::ranges::any_of(following_[replica], [&](const Following& span) {
+    return span.primary == primary && from_ns <= span.until.ns && span.until.ns <= to_ns &&
+           !HappenedAt(disruptions_, replica, kLosses, span.until, Instant{to_ns});
+  });
 }
 
 bool WriteChecker::AnotherKeeps(const Takeover& takeover, WriteId id) const {
@@ -435,7 +440,7 @@ bool WriteChecker::WasOverruled(WriteId id) const {
   return std::ranges::any_of(disruptions_, warned) || std::ranges::any_of(takeovers_, overrules);
 }
 
-// W4
+// W3
 bool WriteChecker::MustSurvive(WriteId id) const {
   const std::optional<size_t> fault = StateOf(id).replicated_before;
   if (history_.Write(id).outcome != Outcome::kAcked || !fault) return false;
@@ -530,7 +535,6 @@ std::string_view WriteChecker::WhyLostAt(const Takeover& takeover, WriteId id) c
       !members_.WasNotBetween(takeover.node, SlotOf(id), SentAt(id), takeover.ended)) {
     return "";
   }
-  if (!forced && BetterReplicaHad(takeover, id)) return "";
   const std::string_view reason = WhyLacking(takeover, id);
   return reason == "no-copy" && AnotherKeeps(takeover, id) ? "" : reason;
 }
@@ -586,28 +590,6 @@ std::string_view WriteChecker::WhyLacking(const Takeover& takeover, WriteId id) 
   }
   // A replica may have dropped its data for a full sync.
   return reason.empty() && takeover.was_empty ? "no-copy" : reason;
-}
-
-// W3. An election counts only if nothing was slow during it, and no link or candidate came or went.
-bool WriteChecker::BetterReplicaHad(const Takeover& takeover, WriteId id) const {
-  const Instant from = takeover.began - kGossipTime;
-  // After CLUSTER FORGET and the like, the voters may not know a candidate.
-  if (KnownAt(id) > from || allowances_.ForAnyShard(cost::kMending, from)) return false;
-  const auto loads_it = [&](NodeNumber member) { return stored_.Has(member, id, takeover.ended); };
-  if (std::ranges::any_of(takeover.loading, loads_it)) return true;
-  const auto during = [&](Instant at) {
-    return at != Instant::Never() && from <= at && at <= takeover.ended;
-  };
-  return std::ranges::any_of(takeover.candidates, [&](NodeNumber candidate) {
-    const auto disturbs = [&](const Disruption& disruption) {
-      if (!disruption.Overlaps(cost::kOutage, from, takeover.ended)) return false;
-      if (!disruption.Has(cost::kFault) || disruption.Has(cost::kSlow)) return true;
-      if (disruption.node == takeover.node && disruption.Has(cost::kDeath | cost::kStop))
-        return false;
-      return during(disruption.began) || during(disruption.ended);
-    };
-    return HeldAt(id, candidate) >= takeover.began && std::ranges::none_of(disruptions_, disturbs);
-  });
 }
 
 }  // namespace norn::scenarios
