@@ -3,6 +3,7 @@
 #include <fmt/format.h>
 
 #include <algorithm>
+#include <array>
 #include <string>
 
 #include "engine/replication/handshake.h"
@@ -13,6 +14,9 @@ namespace {
 // A greeting takes a round trip. Only a client without one sends a write to a node that stands still, on a new connection.
 constexpr uint64_t kNoGreetingOneIn = 4;
 constexpr Duration kRequestGapMax = Duration::Micros(200);
+// One of each kind that engine/command/module_replies.h tells apart.
+constexpr auto kLibraryNames =
+    std::to_array<std::string_view>({"simulated", "valkey-py", "node-redis"});
 
 // SUBSCRIBE has no other reply than such a push.
 bool ConfirmsSubscription(const net::Reply& push) {
@@ -42,8 +46,9 @@ void ConnectionProfile::DrawFlags() {
   if (prng_.OneIn(3))
     greeting_.push_back({"CLIENT", "SETNAME", std::string(1 + prng_.Below(80), 'n')});
   if (prng_.OneIn(3)) {
-    library_ = "simulated";
+    library_ = kLibraryNames[prng_.Below(kLibraryNames.size())];
     greeting_.push_back({"CLIENT", "SETINFO", "LIB-NAME", library_});
+    if (prng_.OneIn(2)) greeting_.push_back({"CLIENT", "SETINFO", "LIB-VER", "1.0"});
   }
   if (prng_.OneIn(4)) greeting_.push_back({"CLIENT", "NO-EVICT", "ON"});
   if (prng_.OneIn(4)) greeting_.push_back({"CLIENT", "NO-TOUCH", "ON"});

@@ -9,6 +9,7 @@
 #include <string>
 #include <vector>
 
+#include "scenarios/testbed/nodes/data_delays.h"
 #include "scenarios/testbed/operations/steps/drawn_steps.h"
 #include "scenarios/testbed/operations/steps/fleet.h"
 #include "scenarios/testbed/operations/steps/membership_steps.h"
@@ -23,6 +24,7 @@
 #include "scenarios/testbed/workloads/concurrent/exact_steps.h"
 #include "scenarios/testbed/workloads/concurrent/initial_data.h"
 #include "scenarios/testbed/workloads/concurrent/script_clients.h"
+#include "scenarios/testbed/workloads/concurrent/typed_client.h"
 #include "scenarios/testbed/workloads/concurrent/watchers.h"
 
 namespace norn::scenarios::workloads {
@@ -80,9 +82,12 @@ class StepsWorkload {
     std::ranges::fill(stage_.served_at, site_.Now());
     const std::vector<std::string>& watchers = site_.scenario().drill.watchers;
     const size_t first_watcher = 2 + kScriptTags + probes + workers;
-    site_.Together(first_watcher + watchers.size(), [&](size_t i) {
-      const bool restores = i >= first_watcher && watchers[i - first_watcher] == "restore";
+    const size_t typed_client = first_watcher + watchers.size();
+    site_.Together(typed_client + (site_.scenario().clients.varied ? 1 : 0), [&](size_t i) {
+      const bool restores =
+          i >= first_watcher && i < typed_client && watchers[i - first_watcher] == "restore";
       if (i > 1 && !restores && HasWatcher(site_, "restore")) AwaitRestoredKeys(stage_);
+      if (i == typed_client) return RunTypedClient(stage_, 0);
       if (i >= first_watcher)
         return FindConcurrentWorkload(watchers[i - first_watcher])->concurrent(stage_);
       if (i == 0) return Direct();

@@ -10,6 +10,7 @@
 #include "scenarios/testbed/spec/exact_run.h"
 #include "scenarios/testbed/workloads/concurrent/drawn_keys.h"
 #include "scenarios/testbed/workloads/concurrent/list_writes.h"
+#include "scenarios/testbed/workloads/concurrent/typed_client.h"
 
 namespace norn::scenarios::workloads {
 namespace {
@@ -24,11 +25,10 @@ constexpr uint64_t kDrawnWriteOneIn = 3;
 constexpr Duration kProbePause = Duration::Millis(200);
 
 // For commands that are not tried again otherwise. ASKING covers only the first.
-void TryAndFollowAsk(TagClient& tag_client, size_t tag, const Commands& commands,
-                     int64_t database) {
-  const Answer answer = tag_client.Try(tag, commands, database);
+void TryAndFollowAsk(TagClient& tag_client, size_t tag, const Commands& commands) {
+  const Answer answer = tag_client.Try(tag, commands);
   const bool first_failed = answer.answered() && answer.replies[0].IsError();
-  if (first_failed && ErrorCode(answer.error()) == "ASK") tag_client.Try(tag, commands, database);
+  if (first_failed && ErrorCode(answer.error()) == "ASK") tag_client.Try(tag, commands);
 }
 
 }  // namespace
@@ -161,6 +161,7 @@ void ScriptClients::AuditWorkload() {
 
 void ScriptClients::Work(size_t number) {
   if (HasWorkload()) return MakeClient(number).Run(site_.env());
+  if (site_.scenario().clients.varied && number % 4 == 2) return RunTypedClient(stage_, number);
   TagClient tag_client(site_, Timeout());
   const size_t own_tag = site_.prng().Below(kScriptTags);
   RandomCommands others({.prefix = stage_.tags[own_tag],
@@ -168,7 +169,6 @@ void ScriptClients::Work(size_t number) {
                          .short_lives = false,
                          .without = site_.scenario().NotedForms()},
                         site_.prng().Fork());
-  const int64_t database = site_.scenario().clients.varied ? DrawKeptDatabase(site_) : 0;
   const int64_t think_ms = std::max<int64_t>(site_.scenario().clients.count.high * 2, 20);
   while (!stage_.calm) {
     switch (number % 4) {
@@ -180,7 +180,7 @@ void ScriptClients::Work(size_t number) {
         site_.Sleep(Duration::Millis(think_ms));
         break;
       case 2:
-        TryAndFollowAsk(tag_client, own_tag, {others.Next(), others.Next()}, database);
+        TryAndFollowAsk(tag_client, own_tag, {others.Next(), others.Next()});
         break;
       default:
         Chatter();

@@ -15,18 +15,11 @@ constexpr Duration kSyncWithin = Duration::Seconds(40);
 // The primary's housekeeping has removed what has expired by then, and told its replicas.
 constexpr Duration kEqualWithin = Duration::Seconds(1);
 
-// Of XINFO STREAM: when a consumer was last active is each node's own, and so is how entries are packed. Records of producers
-// expire by its own clock.
-bool IsLocalDetail(const std::string& name) {
-  return name == "seen-time" || name == "active-time" || name.starts_with("radix-tree-") ||
-         name.ends_with("-tracked");
-}
-
 void AppendText(const Reply& reply, bool of_stream, std::string* text) {
   *text += reply.text;
   *text += ' ';
   for (size_t i = 0; i < reply.elements.size(); ++i) {
-    if (of_stream && IsLocalDetail(reply.elements[i].text)) {
+    if (of_stream && IsLocalStreamDetail(reply.elements[i].text)) {
       ++i;
     } else {
       AppendText(reply.elements[i], of_stream, text);
@@ -76,6 +69,11 @@ Contents ReadNode(Site& site, size_t node) {
 }
 
 }  // namespace
+
+bool IsLocalStreamDetail(const std::string& name) {
+  return name == "seen-time" || name == "active-time" || name.starts_with("radix-tree-") ||
+         name.ends_with("-tracked");
+}
 
 Contents ReadKeys(Link& link, const std::vector<std::string>& keys) {
   // So many commands fit into any window of the network, while their replies are not read yet.

@@ -20,6 +20,10 @@ Contents ReadKeys(Link& link, const std::vector<std::string>& keys);
 // Returns the first difference, or "".
 std::string Difference(const Contents& original, const Contents& copy);
 
+// Tells whether that field of XINFO STREAM may differ between equal copies: when a consumer was last active, how entries are packed,
+// and the records of producers, which expire by each node's clock.
+bool IsLocalStreamDetail(const std::string& name);
+
 // Waits until `replica` is connected and has applied all that `primary` has written so far.
 void AwaitReplica(Site& site, size_t primary, size_t replica);
 // Waits until a node neither saves a snapshot nor rewrites its log.

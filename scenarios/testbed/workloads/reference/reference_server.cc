@@ -19,7 +19,8 @@ ServerOptions OptionsOfReference(const Site& site) {
   ServerOptions options = site.settings().options;
   std::erase_if(options, [](const auto& option) {
     const config::Row* const row = config::FindOption(option.first);
-    const bool of_cluster_data = row != nullptr && row->Has(config::kShared);
+    const bool of_cluster_data =
+        row != nullptr && (row->Has(config::kShared) || row->name.starts_with("ts-"));
     return !of_cluster_data || CostOfOption(row->name) != cost::kNothing || row->name == "timeout";
   });
   return options;

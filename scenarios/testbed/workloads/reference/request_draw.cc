@@ -21,6 +21,8 @@ bool ChangesOptions(const Scenario& scenario) {
   });
 }
 
+}  // namespace
+
 // Other clients use the databases that these name. A script's undeclared keys fail while their slot moves key by key. The lock script
 // sets a TTL that ends within the run, and sooner on one of the two servers. Each Bloom filter has a random seed, and so its own false
 // positives.
@@ -30,8 +32,6 @@ bool IsComparable(const DrawnForm& form) {
          form.text.find("undeclared") == std::string_view::npos &&
          form.text.find("lock-script") == std::string_view::npos;
 }
-
-}  // namespace
 
 RequestDrawer::RequestDrawer(Stage& stage, std::string infix, bool own_database)
     : stage_(stage),

@@ -16,6 +16,9 @@ struct DrawnRequest {
   bool unordered = false;  // the order within its replies is free
 };
 
+// Tells whether a cluster replies to commands of this form as one server does, apart from chance and clocks.
+bool IsComparable(const DrawnForm& form);
+
 class RequestDrawer {
  public:
   // Each key has a hash tag and then `infix`. `own_database`: no other client uses the selected database.
