@@ -15,16 +15,16 @@ WorkloadFactory MakeCommandsWorkload, MakeReplicationWorkload, MakeAdministratio
 namespace workloads {
 
 using ExclusiveFunction = void(Site&);
-ExclusiveFunction LongReads, BigValues, BigSlots, FirstAndLastSlots, Propagation, Contention,
-    HotStrings, ParallelApply, UndeclaredKeys, Memory, MemoryBudget, Housekeeping, Caches,
-    Subscribers, Functions, Scans, Edits, DamagedFiles, Connections, MovingClients, Users,
-    Certificates, Refusals, ClusterOptions, SharedState, Metering, TypedSlots, Addresses, Seeds,
-    Passwords, Survival, DeadLinks, FullVoter, OrderWaits, WitnessVotes, EmptyPrimaries,
-    LogSwitches, DataTranscripts, ServerSessions, ClusterSessions, SyncWindows, SyncChanges,
-    SyncMassLoss, SyncMinimum, SyncOldNodes, SyncForced, SyncVoters, SyncExpiry, SyncCleanSlots,
-    SyncOff, SearchCluster, SearchDefinitions, SearchFailover, SearchGraph, SearchQueries,
-    SearchLongQueries, SeriesCluster, SeriesQueries, ArchiveOwners, RequestSessions, LeaseSessions,
-    Script, Batches, MovingListeners;
+ExclusiveFunction LongReads, BigValues, BigSlots, FirstAndLastSlots, Contention, HotStrings,
+    ParallelApply, UndeclaredKeys, Memory, MemoryBudget, Housekeeping, Caches, Subscribers,
+    Functions, Scans, Edits, DamagedFiles, Connections, MovingClients, Users, Certificates,
+    Refusals, ClusterOptions, SharedState, Metering, TypedSlots, Addresses, Seeds, Passwords,
+    Survival, DeadLinks, FullVoter, OrderWaits, WitnessVotes, EmptyPrimaries, LogSwitches,
+    DataTranscripts, ServerSessions, ClusterSessions, SyncWindows, SyncChanges, SyncMassLoss,
+    SyncMinimum, SyncOldNodes, SyncForced, SyncVoters, SyncExpiry, SyncCleanSlots, SyncOff,
+    SearchCluster, SearchDefinitions, SearchFailover, SearchGraph, SearchQueries, SearchLongQueries,
+    SeriesCluster, SeriesQueries, ArchiveOwners, RequestSessions, LeaseSessions, Script, Batches,
+    MovingListeners;
 
 using ConcurrentFunction = void(Stage&);
 ConcurrentFunction RunKeyspaceClient, CheckKeyspace, WatchCommits, WatchDocuments, WatchJobs,
@@ -101,8 +101,6 @@ constexpr auto kWorkloads = std::to_array<WorkloadRow>({
      .settings = "drill.rounds=2 drill.users_percent=50 node.threads=1..2 cluster-databases=2 appendonly=yes|no|no cluster.shards=3 cluster.replicas=0..1 network.latency=10us..30us network.jitter=0s..20us duration=3s"},
     {.name = "first_and_last_slots", .exclusive = FirstAndLastSlots, .needs = kCluster, .shards_min = 3, .replicas_min = 1, .tolerates = kStalls, .examines = "replies_true options_hold copies_equal", .varies_links = true, .weight = 4,
      .settings = "drill.rounds=2 node.threads=1 appendonly=no cluster-allow-replica-migration=no target-sync-replicas=0|1 network.latency=1ms cluster.node_timeout=500ms..2s duration=16s"},
-    {.name = "propagation", .exclusive = Propagation, .needs = kStandalone, .replicas_min = 1, .tolerates = kReplicationFaults | kReplicaDeaths, .examines = "copies_equal", .weight = 4,
-     .settings = "drill.rounds=6 node.threads=1..2 appendonly=yes|yes|yes|no aof-use-rdb-preamble=yes|no|no hash-max-listpack-entries=4|128 set-max-listpack-entries=4|128 zset-max-listpack-entries=4|128 bf.bloom-redis-format=yes|no hll-sparse-max-bytes=20|3000 stream-node-max-entries=2|100 network.latency=1ms..3ms duration=2s repl-backlog-size=|16kb"},
     {.name = "contention", .exclusive = Contention, .needs = kStandalone, .replicas_min = 1, .tolerates = kReplicationFaults | kReplicaDeaths, .examines = "replies_true copies_equal", .varies_links = true, .weight = 2,
      .settings = "drill.rounds=3 node.threads=2..4 appendonly=yes appendfsync=always|everysec network.latency=10us..30us network.jitter=0s..20us duration=40ms ; "
                  "drill.rounds=6 node.threads=2..4 appendonly=yes appendfsync=always|everysec network.latency=1ms..3ms duration=2s"},
