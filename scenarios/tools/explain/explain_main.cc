@@ -1,8 +1,6 @@
 #include <fcntl.h>
 #include <fmt/format.h>
 #include <fmt/ranges.h>
-#include <rapidjson/document.h>
-#include <rapidjson/pointer.h>
 #include <spawn.h>
 #include <sys/ioctl.h>
 #include <sys/stat.h>
@@ -29,6 +27,7 @@
 #include "scenarios/testbed/trace/recordings/recorded_files.h"
 #include "scenarios/tools/explain/advice.h"
 #include "scenarios/tools/explain/entry/calendar.h"
+#include "scenarios/tools/explain/entry/json_input.h"
 #include "scenarios/tools/explain/explain_command.h"
 #include "scenarios/tools/explain/incident_page.h"
 #include "scenarios/tools/explain/log_incident.h"
@@ -166,30 +165,26 @@ std::vector<std::string> ExpandBundles(const std::vector<std::string>& paths) {
 std::optional<std::vector<Incident::Finding>> ReadFindings(const fs::path& path) {
   std::ifstream in(path / net::status::kBundleStatusFile, std::ios::binary);
   const std::string json(std::istreambuf_iterator<char>(in), {});
-  rapidjson::Document status;
-  if (status.Parse<rapidjson::kParseIterativeFlag>(json.c_str()).HasParseError())
-    return std::nullopt;
-  const auto find = [&status](const std::string& at) {
-    return rapidjson::Pointer(at.c_str()).Get(status);
-  };
-  const auto text = [&find](const std::string& at) {
-    std::string found = find(at) != nullptr && find(at)->IsString() ? find(at)->GetString() : "";
+  const std::optional<JsonInput> status = JsonInput::Parse(json);
+  if (!status) return std::nullopt;
+  const auto text = [&status](const std::string& at) {
+    std::string found = status->String(at).value_or("");
     std::ranges::replace_if(
         found, [](char c) { return c < ' ' || c > '~'; }, '?');
     return found;
   };
-  if (find("/exposure") == nullptr) return std::nullopt;
+  if (!status->Has("/exposure")) return std::nullopt;
   std::vector<Incident::Finding> findings;
-  for (size_t i = 0; find(fmt::format("/problems/{}", i)) != nullptr; ++i) {
+  for (size_t i = 0; status->Has(fmt::format("/problems/{}", i)); ++i) {
     const std::string problem = fmt::format("/problems/{}", i);
     const bool is_down = text(problem + "/severity") == "down";
     if (!is_down && text(problem + "/code") != net::status::kTwoPrimaries) continue;
     std::vector<Step>& steps =
         findings.emplace_back(Incident::Finding{is_down, text(problem + "/text")}).steps;
-    while (find(fmt::format("{}/steps/{}", problem, steps.size())) != nullptr) {
+    while (status->Has(fmt::format("{}/steps/{}", problem, steps.size()))) {
       const std::string at = fmt::format("{}/steps/{}", problem, steps.size());
       net::status::Step step{.text = text(at + "/text"), .risk = text(at + "/can_lose")};
-      for (size_t line = 0; find(fmt::format("{}/commands/{}", at, line)) != nullptr; ++line)
+      for (size_t line = 0; status->Has(fmt::format("{}/commands/{}", at, line)); ++line)
         step.commands.push_back(text(fmt::format("{}/commands/{}", at, line)));
       steps.push_back(StepOf(step));
     }

@@ -2,8 +2,6 @@
 
 #include <fmt/format.h>
 #include <fmt/ranges.h>
-#include <rapidjson/document.h>
-#include <rapidjson/pointer.h>
 
 #include <algorithm>
 #include <map>
@@ -16,6 +14,7 @@
 #include "engine/config/node_timeout.h"
 #include "net/status/tool/bundle.h"
 #include "scenarios/testbed/spec/story_options.h"
+#include "scenarios/tools/explain/entry/json_input.h"
 #include "scenarios/tools/whatif/sentinel_file.h"
 #include "scenarios/tools/whatif/site_risks.h"
 
@@ -431,20 +430,13 @@ absl::StatusOr<Deployment> ReadDeployment(const DeploymentFlags& flags,
 absl::StatusOr<SlotlessRoles> RolesOfStatus(std::string_view bytes) {
   const absl::StatusOr<std::string> text = PlainText(bytes);
   if (!text.ok()) return text.status();
-  rapidjson::Document json;
-  json.Parse<rapidjson::kParseIterativeFlag>(text->data(), text->size());
-  const rapidjson::Value* const nodes =
-      json.HasParseError() ? nullptr : rapidjson::Pointer("/nodes").Get(json);
-  if (nodes == nullptr || !nodes->IsArray())
-    return absl::InvalidArgumentError("is not what `norn-server --status --json` prints");
+  const std::optional<JsonInput> json = JsonInput::Parse(*text);
+  const std::optional<size_t> nodes = json ? json->ArraySize("/nodes") : std::nullopt;
+  if (!nodes) return absl::InvalidArgumentError("is not what `norn-server --status --json` prints");
   SlotlessRoles roles;
-  for (const rapidjson::Value& node : nodes->GetArray()) {
-    const auto field = [&node](const char* path) -> std::string {
-      const rapidjson::Value* const value = rapidjson::Pointer(path).Get(node);
-      return value != nullptr && value->IsString() ? value->GetString() : "";
-    };
-    const std::string id = field("/id");
-    const std::string role = field("/role");
+  for (size_t index = 0; index < *nodes; ++index) {
+    const std::string id = json->String(fmt::format("/nodes/{}/id", index)).value_or("");
+    const std::string role = json->String(fmt::format("/nodes/{}/role", index)).value_or("");
     if (id.empty()) continue;
     if (role == "witness") roles.rules.push_back({id, LayoutRole::kWitness});
     if (role == "endpoint") roles.rules.push_back({id, LayoutRole::kEndpoint});

@@ -1,7 +1,5 @@
 #include "scenarios/tools/explain/entry/log_entry.h"
 
-#include <rapidjson/document.h>
-
 #include <algorithm>
 #include <array>
 #include <cctype>
@@ -11,6 +9,7 @@
 #include "absl/strings/ascii.h"
 #include "absl/strings/str_split.h"
 #include "scenarios/tools/explain/entry/calendar.h"
+#include "scenarios/tools/explain/entry/json_input.h"
 
 namespace norn::scenarios {
 namespace {
@@ -457,13 +456,11 @@ std::optional<LogEntry> Logfmt(std::string_view line) {
 std::optional<LogEntry> Json(std::string_view line) {
   const size_t begin = line.find('{');
   if (begin == std::string_view::npos || !line.ends_with("}")) return std::nullopt;
-  rapidjson::Document object;
-  object.Parse<rapidjson::kParseIterativeFlag | rapidjson::kParseNumbersAsStringsFlag>(
-      line.data() + begin, line.size() - begin);
-  if (object.HasParseError()) return std::nullopt;
-  const auto field = [&object](const char* name) -> std::optional<std::string> {
-    if (!object.HasMember(name) || !object[name].IsString()) return std::nullopt;
-    return std::string(object[name].GetString(), object[name].GetStringLength());
+  const std::optional<JsonInput> object = JsonInput::Parse(line.substr(begin));
+  if (!object) return std::nullopt;
+  const auto field = [&object](const char* name) {
+    const std::string path = std::string("/") + name;
+    return object->String(path).or_else([&] { return object->NumberAsWritten(path); });
   };
   const auto message = field("message");
   const auto time = field("timestamp");
