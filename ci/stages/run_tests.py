@@ -239,7 +239,7 @@ def pages_open(run):
 
 
 def all_explored(code, output):
-    """Seeds are left out if kLastRelease in scenario_draw.h is not the last row of ci/releases.txt."""
+    """Seeds are left out if kLastRelease in release_names.h is not the last row of ci/releases.txt."""
     return steps.one(code or int("seeds left out" in output), output)
 
 

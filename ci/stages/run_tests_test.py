@@ -33,7 +33,7 @@ class WhatRuns(unittest.TestCase):
 
     def test_the_name_last_means_the_last_row_of_the_releases(self):
         version = list(release_engines.releases(tree.ROOT))[-1]
-        self.assertIn(f'kLastVersion = "{version}";', tree.read(tree.ROOT, "scenarios/testbed/spec/release_names.cc"))
+        self.assertIn(f'kLastRelease = "{version}";', tree.read(tree.ROOT, "scenarios/testbed/spec/release_names.h"))
 
     def test_the_sweep_mixes_releases_wherever_upgrades_are_played(self):
         self.enterContext(mock.patch.multiple("run_tests", campaigns_work=mock.DEFAULT, pages_open=mock.DEFAULT))

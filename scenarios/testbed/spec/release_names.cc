@@ -11,9 +11,6 @@
 namespace norn::scenarios {
 namespace {
 
-// The last row of ci/releases.txt.
-constexpr std::string_view kLastVersion = "0.7.0";
-
 // Empty: the name is no version.
 std::vector<uint64_t> VersionNumbers(std::string_view name) {
   const std::vector<std::string> parts = absl::StrSplit(std::string(name), '.');
@@ -29,7 +26,7 @@ std::vector<uint64_t> VersionNumbers(std::string_view name) {
 }  // namespace
 
 std::string_view ResolveRelease(std::string_view name) {
-  return name == "last" ? kLastVersion : name;
+  return name == "last" ? kLastRelease : name;
 }
 
 std::set<std::string> ReleasesOf(const Scenario& scenario) {

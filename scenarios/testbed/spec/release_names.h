@@ -9,7 +9,10 @@
 
 namespace norn::scenarios {
 
-// Returns the version in the last row of ci/releases.txt for the name "last", and any other name unchanged.
+// The last row of ci/releases.txt.
+inline constexpr std::string_view kLastRelease = "0.7.0";
+
+// Returns kLastRelease for the name "last", and any other name unchanged.
 std::string_view ResolveRelease(std::string_view name);
 
 // Returns the resolved names in the option `release` and in `[upgrade]`, such as "0.7.0" and "this". Empty: all nodes run this release.

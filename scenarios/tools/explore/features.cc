@@ -28,8 +28,8 @@ constexpr size_t kDrawnWatchersMax = 3;
 // Workloads that write strings, and neither fill memory nor compare sizes. "": those with phases.
 constexpr auto kWorkloadsOfAnyValues = std::to_array<std::string_view>(
     {"", "script", "big_slots", "big_values", "caches", "contention", "damaged_files", "hot_keys",
-     "hot_slot", "log_switches", "long_reads", "metering", "parallel_apply", "propagation",
-     "typed_slots", "undeclared_keys"});
+     "hot_slot", "log_switches", "long_reads", "metering", "parallel_apply", "typed_slots",
+     "undeclared_keys"});
 
 std::vector<ScriptStep> StepsOf(const Scenario& scenario) {
   std::vector<ScriptStep> steps;
@@ -299,7 +299,7 @@ std::vector<Feature> FeaturesBeforeWatchers() {
       {.name = "shared-user", .needs = kMoreOrders | kEndpoints | kFixedNodes, .draw = AddOwnSteps<Act::kUser>},
       {.name = "memory-limit", .needs = kSteps | kOwnEngine, .percent = 70, .draw = DrawMemoryLimit},
       {.name = "compression", .needs = kAnyValues, .percent = 80, .draw = DrawCompression},
-      {.name = "tier", .needs = kAnyValues, .draw = DrawTier, .never_with = group::kDiskError,
+      {.name = "tier", .needs = kAnyValues | kOwnEngine, .draw = DrawTier, .never_with = group::kDiskError,
        .why_never = "a node exits when it cannot read a cold value"},
   };
 }

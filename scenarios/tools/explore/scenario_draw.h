@@ -5,12 +5,10 @@
 #include <string_view>
 #include <vector>
 
+#include "scenarios/testbed/spec/release_names.h"
 #include "scenarios/testbed/spec/scenario.h"
 
 namespace norn::scenarios {
-
-// The last row of ci/releases.txt.
-inline constexpr std::string_view kLastRelease = "0.7.0";
 
 // The events that a drawn scenario or a run of the sweep may take. A usual one takes 100,000.
 inline constexpr int64_t kExploredEventsMax = 20'000'000;
