@@ -1,7 +1,7 @@
 # norn: one target a rung. A rung is a folder; what it may include is what its target links (ci/checks/check_includes.py
 # holds the same table). Sources are found by name, so adding a file never touches this one:
 #   foo.cc  library   foo_test.cc, foo_property_test.cc  tests   foo_fuzz.cc  libFuzzer   foo_bench.cc  benchmark
-cmake_minimum_required(VERSION 3.22)
+cmake_minimum_required(VERSION 4.4)
 if(CMAKE_SOURCE_DIR STREQUAL CMAKE_CURRENT_SOURCE_DIR)  # by default, the build that is tested and measured
   if(NOT DEFINED ENV{CMAKE_BUILD_TYPE})
     set(CMAKE_BUILD_TYPE Release CACHE STRING "Release or Debug")
@@ -10,13 +10,20 @@ if(CMAKE_SOURCE_DIR STREQUAL CMAKE_CURRENT_SOURCE_DIR)  # by default, the build 
 endif()
 project(norn CXX)
 
-set(CMAKE_CXX_STANDARD 20)
+if(NOT (CMAKE_CXX_COMPILER_ID STREQUAL "GNU" AND CMAKE_CXX_COMPILER_VERSION VERSION_GREATER_EQUAL 16)
+   AND NOT (CMAKE_CXX_COMPILER_ID STREQUAL "Clang" AND CMAKE_CXX_COMPILER_VERSION VERSION_GREATER_EQUAL 22))
+  message(FATAL_ERROR "norn needs GCC 16, or clang 22 with the library of GCC 16. ${CMAKE_CXX_COMPILER} is ${CMAKE_CXX_COMPILER_ID} "
+                      "${CMAKE_CXX_COMPILER_VERSION}. Name another compiler in CXX, and use a new build directory.")
+endif()
+
+set(CMAKE_CXX_STANDARD 23)
 set(CMAKE_CXX_STANDARD_REQUIRED ON)
 set(CMAKE_CXX_EXTENSIONS OFF)
+set(CMAKE_CXX_SCAN_FOR_MODULES OFF)  # there are none, and a scan preprocesses every source
 set(CMAKE_EXPORT_COMPILE_COMMANDS ON)
 
 option(NORN_TESTS "build the tests" ON)
-option(NORN_WERROR "warnings of gcc 12 and clang 14, the compilers of the gate, are errors" OFF)
+option(NORN_WERROR "warnings of gcc 16 and clang 22, the compilers of the gate, are errors" OFF)
 option(NORN_FUZZ "build the libFuzzer targets too (clang only)" OFF)
 option(NORN_PLANTS "compile the planted mistakes of engine/base/plant.h in (norn-sim run --plant ID)" OFF)
 option(NORN_EXAMPLE "compile the example of a family in, engine/families/example" OFF)
@@ -38,12 +45,13 @@ if(NOT NORN_SANITIZE)
 endif()
 
 add_compile_options(-Wall -Wextra -ffp-contract=off -fno-omit-frame-pointer)
+add_compile_options(-Wno-cpp)  # Debian's Abseil includes <ciso646>, which has a #warning
 # Another compiler, or its libraries, can warn of more. That is not to stop ci/start or ci/test.
-if(NORN_WERROR AND "${CMAKE_CXX_COMPILER_ID} ${CMAKE_CXX_COMPILER_VERSION}" MATCHES "^(GNU 12|Clang 14)\\.")
+if(NORN_WERROR AND "${CMAKE_CXX_COMPILER_ID} ${CMAKE_CXX_COMPILER_VERSION}" MATCHES "^(GNU 16|Clang 22)\\.")
   add_compile_options(-Werror)
 endif()
 if(CMAKE_CXX_COMPILER_ID STREQUAL "GNU")
-  # These depend on what is inlined, and so on which files are compiled together: gcc 12 sees faults in the standard library that are
+  # These depend on what is inlined, and so on which files are compiled together: gcc sees faults in the standard library that are
   # not there. They do not end a build, but ci/test --gate fails on them (ci/checks/check_warnings.py).
   foreach(WARNING array-bounds restrict stringop-overflow stringop-overread maybe-uninitialized free-nonheap-object)
     if(PROJECT_IS_TOP_LEVEL)
@@ -79,7 +87,7 @@ if(PROJECT_IS_TOP_LEVEL)  # links norn-sim in 0.5 s, others in 2 s, and test pro
   include(CheckLinkerFlag)
   check_linker_flag(CXX -fuse-ld=mold NORN_MOLD)
   if(NORN_MOLD)
-    add_link_options(-fuse-ld=mold)
+    set(CMAKE_LINKER_TYPE MOLD)
     # Of the copies of an inline function the first is linked: the libraries' optimised one, and not that of a test.
     string(REPLACE "<OBJECTS> -o <TARGET> <LINK_LIBRARIES>" "<LINK_LIBRARIES> <OBJECTS> -o <TARGET> <LINK_LIBRARIES>"
            CMAKE_CXX_LINK_EXECUTABLE "${CMAKE_CXX_LINK_EXECUTABLE}")
@@ -104,7 +112,7 @@ set(NORN_ALONE engine/families/json/document_type.cc scenarios/tools/minimise/mi
     scenarios/tools/explain/clocks_test.cc engine/cluster/member/member_old_peers_test.cc
     engine/cluster/view/slot_orders_test.cc engine/cluster/view/topology_test.cc engine/families/geo/geo_model_test.cc
     engine/cluster/view/topology_property_test.cc engine/cluster/bus/norn_words_test.cc)
-# Beside their neighbours, gcc 12 merges two sizes of InlinedVector and then warns of their bounds.
+# Beside their neighbours, gcc merges two sizes of InlinedVector and then warns of their bounds.
 list(APPEND NORN_ALONE engine/search/text/text_index.cc engine/exec/memory/growth.cc)
 include(ci/cmake/together.cmake)
 list(PREPEND CMAKE_CXX_COMPILER_LAUNCHER ${PROJECT_SOURCE_DIR}/ci/cmake/compile_group)
@@ -188,7 +196,7 @@ set(NORN_TEST_LIBS_engine_session engine_families)
 # The stories and tools are a third of the code, and a run spends its time in the engine: they compile in 60% of the time of -O2.
 if(CMAKE_BUILD_TYPE STREQUAL Release)
   set(NORN_LESS_OPTIMISED -O1)
-  # In gcc 14, -O2 implies these flags, and a header that was precompiled with them is refused without them.
+  # In gcc for x86, -O2 implies these flags, and a header that was precompiled with them is refused without them.
   include(CheckCXXCompilerFlag)
   check_cxx_compiler_flag(-munroll-only-small-loops NORN_UNROLLS_SMALL_LOOPS)
   if(NORN_UNROLLS_SMALL_LOOPS)

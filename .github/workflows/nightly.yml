@@ -36,6 +36,10 @@ jobs:
             norn/build/nightly/played.txt
           key: nightly-${{ github.run_id }}
           restore-keys: nightly-
+      - uses: mamba-org/setup-micromamba@v2
+        with:
+          init-shell: none
+      - run: ci/toolchain
       - run: ci/nightly --for 5h
       - if: always()
         uses: actions/cache/save@v4

@@ -25,6 +25,10 @@ jobs:
           path: norn
           fetch-depth: 0  # the engines of earlier releases are built from the history
           persist-credentials: false
+      - uses: mamba-org/setup-micromamba@v2
+        with:
+          init-shell: none
+      - run: ci/toolchain
       - run: ci/test --full
       - run: ci/release --tag "$GITHUB_REF_NAME"
       - uses: actions/upload-artifact@v4

@@ -49,6 +49,10 @@ jobs:
             /var/cache/norn/norn-lint
           key: test-${{ matrix.debian }}-${{ github.run_id }}
           restore-keys: test-${{ matrix.debian }}-
+      - uses: mamba-org/setup-micromamba@v2
+        with:
+          init-shell: none
+      - run: ci/toolchain
       - run: ci/test --${{ matrix.tier }}
       - if: always()
         uses: actions/cache/save@v4

@@ -45,7 +45,7 @@ def _build_program(norn: str, folder: str) -> str:
     program, libraries = os.path.join(folder, "vector_index_bench"), os.path.dirname(os.path.abspath(norn))
     flags = subprocess.run(["pkg-config", "--libs", "fmt", "absl_flat_hash_map", "absl_statusor", "libcrypto"], capture_output=True,
                            text=True, check=True).stdout
-    subprocess.run(["g++", "-std=c++20", "-O2", "-march=native", "-I", ROOT, os.path.join(ROOT, "engine/search/vectors/vector_index_bench.cc"),
+    subprocess.run(["g++", "-std=c++23", "-O2", "-march=native", "-I", ROOT, os.path.join(ROOT, "engine/search/vectors/vector_index_bench.cc"),
                     "-L", libraries, "-lengine_search", "-lengine_base", "-lstemmer", *flags.split(), "-o", program], check=True)
     return program
 

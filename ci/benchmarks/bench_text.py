@@ -121,7 +121,7 @@ class _Contest:
                                 "xapian-core"],
                                capture_output=True, text=True, check=True).stdout
         source = os.path.join(ROOT, "engine/search/text/text_bench.cc")
-        subprocess.run(["g++", "-std=c++20", "-O2", "-DNORN_WITH_XAPIAN", "-I", ROOT, source,
+        subprocess.run(["g++", "-std=c++23", "-O2", "-DNORN_WITH_XAPIAN", "-I", ROOT, source,
                         "-L", os.path.dirname(os.path.abspath(norn)), "-lengine_search", "-lengine_base", "-lstemmer", "-ljemalloc",
                         *flags.split(), "-o", program], check=True)
         jars = ":".join(glob.glob("/usr/share/java/lucene-core-8*.jar") + glob.glob("/usr/share/java/lucene-analyzers-common-8*.jar"))

@@ -29,7 +29,7 @@ def _null_server() -> str:
     """Compiles the do-nothing server, which takes about a second, and returns its path."""
     path = os.path.join(ROOT, "build", "null_server")
     os.makedirs(os.path.dirname(path), exist_ok=True)
-    subprocess.run([os.environ.get("CXX", "c++"), "-std=c++20", "-O2", "-Wall", "-Wextra", "-o", path,
+    subprocess.run([os.environ.get("CXX", "c++"), "-std=c++23", "-O2", "-Wall", "-Wextra", "-o", path,
                     os.path.join(ROOT, "ci", "benchmarks", "null_server.cc"), "-luring"], check=True)
     return path
 

@@ -5,16 +5,11 @@ Usage: check_format.py [--changed] [ROOT]     --changed: only files that differ 
 """
 
 import os
-import shutil
 import subprocess
 import sys
 
 sys.path.append(os.path.dirname(os.path.dirname(os.path.abspath(__file__))))
 import tree
-
-
-def formatter():
-    return shutil.which("clang-format-14") or shutil.which("clang-format")
 
 
 def changed(root):
@@ -29,7 +24,7 @@ def check(root, only=None):
     paths = [path for path in tree.files(root, (".h", ".cc")) if only is None or path in only]
     if not paths:
         return [], 0
-    result = subprocess.run([formatter(), "--dry-run", "-Werror", "--style=file"] + paths, cwd=root,
+    result = subprocess.run(["clang-format-14", "--dry-run", "-Werror", "--style=file"] + paths, cwd=root,
                             capture_output=True, text=True, check=False)
     problems = [line for line in result.stderr.splitlines() if "error:" in line]
     if result.returncode != 0 and not problems:

@@ -32,7 +32,7 @@ OLD = "ci/checks/lint_old.txt"
 # Beside the compiler's cache, so that another clone need not look again.
 PASSED = os.path.join(os.environ.get("XDG_CACHE_HOME") or os.path.expanduser("~/.cache"), "norn-lint")
 TIDY_CONFIG = os.path.join(tree.ROOT, ".clang-tidy")
-CXX_FLAGS = ["-std=c++20", "-I.", "-isystem/usr/include/lua5.1", "-Wall", "-Wextra", "-DFMT_SHARED", "-DGTEST_HAS_PTHREAD=1"]
+CXX_FLAGS = ["-std=c++23", "-Wno-cpp", "-I.", "-isystem/usr/include/lua5.1", "-Wall", "-Wextra", "-DFMT_SHARED", "-DGTEST_HAS_PTHREAD=1"]
 
 TOGETHER_MAX = 36
 
@@ -77,7 +77,7 @@ def _closure(root: str, path: str) -> list[str]:
 def _tool_version() -> bytes:
     with open(TIDY_CONFIG, "rb") as handle:
         config = handle.read()
-    version = subprocess.run(["clang-tidy", "--version"], capture_output=True, check=True).stdout
+    version = subprocess.run(["clang-tidy-22", "--version"], capture_output=True, check=True).stdout
     return config + version + " ".join(CXX_FLAGS).encode()
 
 
@@ -96,7 +96,7 @@ def _mark(root: str, path: str) -> str:
 def _run_tidy(root: str, source: str, shown: Iterable[str], *flags: str) -> subprocess.CompletedProcess:
     """Looks at source; says what it finds there and in the files `shown`, which source includes."""
     names = "|".join(re.escape(path) for path in shown)
-    return subprocess.run(["clang-tidy", "--quiet", f"--config-file={TIDY_CONFIG}", f"--header-filter=(^|/)({names})$", source, "--",
+    return subprocess.run(["clang-tidy-22", "--quiet", f"--config-file={TIDY_CONFIG}", f"--header-filter=(^|/)({names})$", source, "--",
                            *flags, *CXX_FLAGS],
                           cwd=root, capture_output=True, text=True, check=False)
 

@@ -25,6 +25,8 @@ import tree
 PROGRAMS = ("norn-server", "norn-sim")
 TABLE = "server/package/third_party.txt"
 NOTICES = "share/doc/norn/third-party/"
+# The headers and the runtime of a GCC that is not Debian's. The notice of Debian's covers them.
+_OF_GCC = re.compile(r"/lib/gcc/|/lib(stdc\+\+|gcc_s)\.so[.\d]*$")
 
 
 def _output(*argv: str) -> str:
@@ -61,7 +63,7 @@ def owners(paths: set[str]) -> dict[str, str]:
 
 def wanted_notices(files: set[str], rows: Iterable[str]) -> tuple[dict[str, bytes], list[str]]:
     """The text of each notice by the reason for it, and the problems with finding them."""
-    owned = owners(files)
+    owned = {path: "libstdc++6" for path in files if _OF_GCC.search(path)} | owners(files)
     problems = [f"{path}: belongs to no Debian package, so its licence is unknown" for path in sorted(files - set(owned))]
     reasons = {row: TABLE for row in rows} | {package: path for path, package in sorted(owned.items())}
     wanted = {}

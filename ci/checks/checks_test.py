@@ -196,7 +196,7 @@ class Symbols(PlantedTree):
     def build(self, source, library="libengine_base.a"):
         self.plant("x.cc", source)
         obj, lib = os.path.join(self.root, "x.o"), os.path.join(self.root, library)
-        subprocess.run(["g++", "-std=c++20", "-O2", "-c", os.path.join(self.root, "x.cc"), "-o", obj], check=True)
+        subprocess.run(["g++", "-std=c++23", "-O2", "-c", os.path.join(self.root, "x.cc"), "-o", obj], check=True)
         subprocess.run(["ar", "crs", lib, obj], check=True)
 
     def problems(self, allow=""):

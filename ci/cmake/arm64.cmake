@@ -1,4 +1,4 @@
-# The toolchain of the preset arm64: Debian's cross compiler, with the libraries that ci/stages/arm64.py unpacks.
+# The toolchain of the preset arm64: GCC 16 as a cross compiler, with the libraries that ci/stages/arm64.py unpacks.
 set(CMAKE_SYSTEM_NAME Linux)
 set(CMAKE_SYSTEM_PROCESSOR aarch64)
 set(CMAKE_CXX_COMPILER aarch64-linux-gnu-g++)

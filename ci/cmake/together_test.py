@@ -10,7 +10,7 @@ import unittest
 sys.path.append(os.path.dirname(os.path.dirname(os.path.abspath(__file__))))
 import tree
 
-PROJECT = """cmake_minimum_required(VERSION 3.22)
+PROJECT = """cmake_minimum_required(VERSION 4.4)
 project(groups NONE)
 include({module})
 file(GLOB_RECURSE SOURCES ${{PROJECT_SOURCE_DIR}}/part/*.cc)

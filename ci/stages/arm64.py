@@ -1,7 +1,7 @@
 #!/usr/bin/python3
 """The part arm64 of ci/nightly: norn is cross-compiled with the preset arm64, and runs under qemu-user.
 
-As a command, this prepares that preset. It installs the cross compiler and qemu, and unpacks Debian's arm64 libraries into
+As a command, this prepares that preset. It needs GCC 16 as aarch64-linux-gnu-g++, installs qemu, and unpacks Debian's arm64 libraries into
 build/arm64/sysroot. apt fetches these with lists and a status of its own, so the machine gets no second architecture.
 """
 
@@ -21,9 +21,14 @@ import tree
 
 BUILD = os.path.join(tree.ROOT, "build", "arm64")
 SYSROOT = os.path.join(BUILD, "sysroot")
+COMPILER = "aarch64-linux-gnu-g++"
 EMULATOR = ("qemu-aarch64", "-L", SYSROOT)
 # 20 seeds. No workload has `typed` or `script`, which draw any command: INCRBYFLOAT adds in long double, which is wider on arm64.
 SEEDS = {"scenarios/smoke.toml": 10, "scenarios/cluster/primary_and_replica.toml": 5, "scenarios/sync/sync_restarts.toml": 5}
+
+
+def has_cross_compiler() -> bool:
+    return bool(shutil.which(COMPILER)) and int(subprocess.check_output([COMPILER, "-dumpversion"]).split(b".")[0]) >= 16
 
 
 def libraries(package_list: str) -> list[str]:
@@ -101,6 +106,8 @@ def seed_problems(log: TextIO, x86: Sequence[str] = ("build/release/norn-sim",),
 if __name__ == "__main__":
     if sys.argv[1:]:
         sys.exit(__doc__)
+    if not has_cross_compiler():
+        sys.exit(f"arm64: {COMPILER} is missing, or older than GCC 16")
     subprocess.run([os.path.join(tree.ROOT, "ci", "install"), "arm64"], check=True)
     make_sysroot()
     print(f"arm64: the libraries are in {SYSROOT}")

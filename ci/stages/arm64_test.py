@@ -19,7 +19,7 @@ class Sysroot(unittest.TestCase):
     def test_it_has_the_libraries_of_the_programs_and_the_unit_tests(self):
         packages = set(arm64.libraries(tree.read(tree.ROOT, "ci/packages.txt")))
         self.assertLessEqual({"libabsl-dev", "rapidjson-dev", "libcli11-dev", "librapidcheck-dev"}, packages)
-        self.assertEqual(packages & {"dpkg-dev", "libclang-rt-dev", "libxapian-dev", "cmake"}, set())
+        self.assertEqual(packages & {"dpkg-dev", "libclang-rt-22-dev", "libxapian-dev", "cmake"}, set())
 
     def test_an_absolute_link_leads_into_it(self):
         root = self.enterContext(tempfile.TemporaryDirectory())

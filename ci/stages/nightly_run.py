@@ -254,7 +254,10 @@ def emulated(night: Night, share: float) -> None:
     if platform.machine() != "x86_64":
         night.run.skip("arm64", "it is compared with x86-64, which this machine is not")
         return
-    if not night.run.step("the cross compiler and the arm64 libraries", ["ci/stages/arm64.py"], quiet=True):
+    if not arm64.has_cross_compiler():
+        night.leave_out("arm64", f"it needs GCC 16 as {arm64.COMPILER}")
+        return
+    if not night.run.step("qemu and the arm64 libraries", ["ci/stages/arm64.py"], quiet=True):
         night.leave_out("arm64", "its packages cannot be had")
         return
     rungs = [rung for rung in run_tests.tested_rungs() if rung.startswith("engine/")]

@@ -95,7 +95,7 @@ def compile_target(to: str, target: str, jobs: int) -> None:
 
 
 def check_seam(root: str, version: str, commit: str) -> None:
-    """Raises Unbuildable unless today's seam compiles with the release's headers."""
+    """Raises Unbuildable unless today's seam compiles with the release's headers, and in its standard."""
     with tempfile.TemporaryDirectory(prefix="norn-seam-") as to:
         unpack(root, version, commit, to)
         done = subprocess.run(["g++", "-std=c++20", "-fsyntax-only", "-w", f"-I{SEAM_COPY}", "-Isource", "-isystem/usr/include/lua5.1",

@@ -36,14 +36,19 @@ class BareSystem(unittest.TestCase):
 
     def test_each_section_of_a_tier_includes_those_before_it(self):
         self.stub("bin/apt-get")
-        probes = ["cmake", "libgtest-dev", "git", "clang-format", "npm", "umoci", "qemu-user"]
+        probes = ["ccache", "libgtest-dev", "git", "clang-22", "haproxy", "umoci", "qemu-user"]
         for section, count in ((["run"], 1), (["test"], 2), (["gate"], 4), (["full"], 6), ([], 6)):
             missing = self.call("ci/install", "--list", *section).split()
             self.assertEqual([name for name in missing if name in probes], probes[:count])
         self.assertIn("unknown argument", self.call("ci/install", "--list", "nosuch", code=1))
 
     def test_without_apt_the_missing_tools_are_named(self):
-        self.assertRegex(self.call("ci/start", code=1), r"missing: cmake\n.*missing: ninja\n.*missing: a C\+\+20 compiler")
+        self.assertRegex(self.call("ci/start", code=1), r"missing: CMake 4\.4\n.*missing: GCC 16\n.*missing: ninja")
+
+    def test_with_apt_a_missing_toolchain_is_named_and_not_installed(self):
+        self.stub("bin/apt-get", "exit 9")
+        self.stub("bin/cmake")
+        self.assertEqual(self.call("ci/install", "run", code=1), "install: missing, and too old in Debian: GCC 16\n")
 
     def test_without_apt_start_shows_the_error_of_cmake_or_builds_without_werror(self):
         self.stub("bin/ninja")

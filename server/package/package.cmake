@@ -3,6 +3,14 @@ include(GNUInstallDirs)
 set(PACKAGE ${PROJECT_SOURCE_DIR}/server/package)
 
 install(TARGETS norn-server norn-sim)
+# The runtime of GCC 16, which is newer than that of the supported systems.
+set_target_properties(norn-server norn-sim PROPERTIES INSTALL_RPATH $ORIGIN/../lib/norn)
+foreach(LIBRARY libstdc++.so.6 libgcc_s.so.1)
+  execute_process(COMMAND ${CMAKE_CXX_COMPILER} -print-file-name=${LIBRARY} OUTPUT_VARIABLE RUNTIME OUTPUT_STRIP_TRAILING_WHITESPACE
+                  COMMAND_ERROR_IS_FATAL ANY)
+  file(REAL_PATH ${RUNTIME} RUNTIME)
+  install(FILES ${RUNTIME} DESTINATION lib/norn RENAME ${LIBRARY})
+endforeach()
 install(DIRECTORY ${PROJECT_SOURCE_DIR}/scenarios DESTINATION ${CMAKE_INSTALL_DATADIR}/norn FILES_MATCHING PATTERN "*.toml"
         PATTERN tools EXCLUDE)
 # The last release's engine, for upgrades in norn-sim. ci/package has ci/releases build it, which takes the history of git.
@@ -13,9 +21,11 @@ set_property(DIRECTORY APPEND PROPERTY CMAKE_CONFIGURE_DEPENDS ${PROJECT_SOURCE_
 install(FILES ${PROJECT_SOURCE_DIR}/build/releases/${LAST_RELEASE}/norn-engine.so DESTINATION lib/norn/releases/${LAST_RELEASE} OPTIONAL)
 install(CODE "set(ENGINE lib/norn/releases/${LAST_RELEASE}/norn-engine.so)\nset(STRIP \"${CMAKE_STRIP}\")")
 install(CODE [[
-  if(CMAKE_INSTALL_DO_STRIP AND EXISTS "$ENV{DESTDIR}${CMAKE_INSTALL_PREFIX}/${ENGINE}")
-    execute_process(COMMAND "${STRIP}" --strip-unneeded -R .comment "$ENV{DESTDIR}${CMAKE_INSTALL_PREFIX}/${ENGINE}")
-  endif()
+  foreach(LIBRARY ${ENGINE} lib/norn/libstdc++.so.6 lib/norn/libgcc_s.so.1)
+    if(CMAKE_INSTALL_DO_STRIP AND EXISTS "$ENV{DESTDIR}${CMAKE_INSTALL_PREFIX}/${LIBRARY}")
+      execute_process(COMMAND "${STRIP}" --strip-unneeded -R .comment "$ENV{DESTDIR}${CMAKE_INSTALL_PREFIX}/${LIBRARY}")
+    endif()
+  endforeach()
 ]])
 # The pytest plugin: for Debian's Python, which finds it by its entry point, and with its examples for pip.
 set(SERVE ${PROJECT_SOURCE_DIR}/scenarios/tools/serve)
