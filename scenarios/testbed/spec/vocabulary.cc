@@ -351,7 +351,7 @@ void AddUpgradeRows(std::vector<Row>& rows) {
   using S = Scenario&;
   const char* const at = "upgrade";
   rows.push_back(PlainRow(at, "from", Form::kText,
-                          "the release that a cluster's nodes begin with, as 0.7.0 (ci/releases)",
+                          "the release that a cluster's nodes begin with, as 0.7.0 or last",
                           &Value::text, [](S s) -> std::string& { return s.upgrade.from; }));
   rows.push_back(PlainRow(at, "to", Form::kText,
                           "the one that they change to; \"this\": norn-sim's", &Value::text,

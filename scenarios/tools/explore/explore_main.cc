@@ -502,8 +502,8 @@ CLI::App* ExploreCommand::AddTo(CLI::App& app, std::string& seeds) {
   verb->add_option("--minimise", minimise_runs, "runs to spend on a failure (default 150; 0: none)")
       ->check(CLI::Range(uint64_t{0}, uint64_t{1'000'000}));
   verb->add_option("--release", release,
-                   "the engine of the nodes, as 0.7.0 (ci/releases); with several, as \"0.7.0 "
-                   "this\", each start takes one");
+                   "the engine of the nodes, as 0.7.0 or last (ci/releases); with several, as "
+                   "\"last this\", each start takes one");
   verb->add_option("--plant", plant, "as for run");
   verb->add_flag("--first-failure", first_failure, "stop at the first scenario that fails");
   verb->add_flag("--print", prints, "print the scenario of the first seed, and play nothing");

@@ -8,8 +8,10 @@
 #include <vector>
 
 #include "engine/config/words.h"
+#include "scenarios/testbed/operations/steps/caller.h"
 #include "scenarios/testbed/operations/steps/true_state.h"
 #include "scenarios/testbed/run/run.h"
+#include "scenarios/testbed/spec/release_names.h"
 #include "scenarios/testbed/workloads/concurrent/watchers.h"
 #include "scenarios/testbed/workloads/reference/dataset.h"
 
@@ -69,11 +71,23 @@ bool MayKillAll(const Stage& stage) {
          !(stage.promised && site.scenario().HasReleases());
 }
 
+// The manual's step before going back: the earlier release has other defaults for these options.
+void WriteDurabilityOptions(Site& site, size_t node) {
+  for (const char* const name : {"appendonly", "target-sync-replicas"}) {
+    const Answer got = Caller(site, kOrderTimeout).Ask(node, Commands{{"CONFIG", "GET", name}});
+    if (got.ok() && got.replies[0].elements.size() == 2)
+      site.host(node).SetOption(name, got.replies[0].elements[1].text);
+  }
+}
+
 void SwitchReleases(Site& site, const std::vector<std::string>& releases) {
   for (const size_t node : site.PresentNodes()) {
     ServerHost& host = site.host(node);
     if (site.is_proxy(node)) continue;
-    host.SetOption(std::string(kReleaseOption), releases[host.release() == releases[0] ? 1 : 0]);
+    if (host.release() == kThisRelease && host.Option("appendonly").empty())
+      WriteDurabilityOptions(site, node);
+    host.SetOption(std::string(kReleaseOption),
+                   releases[host.release() == ResolveRelease(releases[0]) ? 1 : 0]);
   }
 }
 

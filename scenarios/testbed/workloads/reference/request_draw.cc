@@ -6,6 +6,7 @@
 #include <utility>
 
 #include "scenarios/testbed/operations/steps/orders.h"
+#include "scenarios/testbed/spec/exact_run.h"
 #include "scenarios/testbed/spec/steps.h"
 
 namespace norn::scenarios::workloads {
@@ -118,8 +119,9 @@ Words RequestDrawer::Split() {
 DrawnRequest RequestDrawer::OfAllShards() {
   if (prng_.OneIn(6)) return {{DrawForm("PING|ECHO|EXEC|DISCARD|UNWATCH|KEYS |x", prng_, 1)}};
   if (!own_database_ || prng_.OneIn(3)) return {{{"KEYS", pattern()}}, true};
-  // Rare, because a flush aborts CLUSTER MIGRATESLOTS and leaves little to compare.
-  return {{prng_.OneIn(12) ? DrawForm("FLUSHDB |SYNC|ASYNC|x", prng_, 1) : Words{"DBSIZE"}}};
+  // A flush leaves little to compare, and aborts CLUSTER MIGRATESLOTS, which an exact run must finish.
+  const bool flushes = prng_.OneIn(12) && !IsExactRun(stage_.site.scenario());
+  return {{flushes ? DrawForm("FLUSHDB |SYNC|ASYNC|x", prng_, 1) : Words{"DBSIZE"}}};
 }
 
 }  // namespace norn::scenarios::workloads

@@ -80,13 +80,15 @@ std::string WhatTheClusterLacks(Stage& stage, const Dataset& expected,
                                 const RestoredWrites& writes) {
   const std::optional<Dataset> got = ReadClusterDataset(stage.site);
   if (!got) return "restore: a primary does not show its keys";
+  const bool evicts_volatile = stage.site.Option("maxmemory-policy", "").starts_with("volatile-");
   for (const auto& [name, value] : expected) {
     if (MayFlushLibraries(stage.site) && name.starts_with("library ")) continue;
     const auto found = got->find(name);
     // Only the digest is compared, since MIGRATE shifts an expiry by the time that it takes.
     if (found != got->end() && found->second.starts_with(value.substr(0, value.find(' '))))
       continue;
-    if (writes.MayHaveLost(name)) continue;
+    const bool may_be_evicted = evicts_volatile && !value.empty() && !value.ends_with("expires -1");
+    if ((found == got->end() && may_be_evicted) || writes.MayHaveLost(name)) continue;
     return fmt::format("restore: it succeeded, and the cluster {} the {}",
                        found == got->end() ? "lacks" : "has another value for", name);
   }
