@@ -31,6 +31,7 @@ class PlainConfiguration(unittest.TestCase):
         self.assertNotEqual(made.returncode, 0)
         section = tree.read(tree.ROOT, "ci/packages.txt").split("\n[run]")[1].split("\n[")[0]
         libraries = [line.split()[0] for line in section.splitlines() if line.partition(" ")[0].endswith("-dev")]
+        libraries.remove("libc6-dev")  # without it, CMake stops at the compiler
         self.assertIn("libre2-dev", libraries)
         self.assertEqual([name for name in libraries if f"(Debian: {name})" not in made.stderr], [])
 

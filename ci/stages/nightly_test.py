@@ -101,7 +101,8 @@ class GoingOn(unittest.TestCase):
         night.builds = night.run.step = lambda *_, **__: True
         self.enterContext(mock.patch("platform.machine", return_value="x86_64"))
         self.enterContext(mock.patch("run_tests.tested_rungs", return_value=["engine/base", "net"]))
-        self.enterContext(mock.patch.multiple("arm64", server_problems=lambda _: [], seed_problems=lambda _: ["planted"]))
+        self.enterContext(mock.patch.multiple("arm64", has_cross_compiler=lambda: True, server_problems=lambda _: [],
+                                              seed_problems=lambda _: ["planted"]))
         nightly_run.emulated(night, 1)
         self.assertEqual(night.done.pieces, {"arm64 server": [1, 0], "arm64 seeds": [0, 1], "arm64 engine/base": [0, 0]})
         self.assertRegex("".join(night.done.found), r"^seeds have the same hashes.*: ci/nightly --only arm64")

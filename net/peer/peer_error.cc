@@ -17,7 +17,8 @@ constexpr char kPeerErrorKey[] = "norn.PeerError";
 
 absl::Status WithPeerError(absl::Status status, PeerError error) {
   CHECK(!status.ok());
-  status.SetPayload(kPeerErrorKey, absl::Cord(std::string(1, static_cast<char>(error))));
+  const char code = static_cast<char>(error);
+  status.SetPayload(kPeerErrorKey, absl::Cord(absl::string_view(&code, 1)));
   return status;
 }
 

@@ -77,8 +77,8 @@ absl::Status ArchiveRestorer::Try(net::archive::SealedStore& store,
       tool_->states(), store, {.moment = moment, .folder = kExtractedFolder}, tell);
   if (!backup.ok()) return backup.status();
   target_.Ask({{"FLUSHALL"}, {"FUNCTION", "FLUSH"}, {"SELECT", "0"}});
-  return net::backup::RestoreVerified(site_.env(), AccessToReference(site_, target_), *backup, tell,
-                                      {});
+  return net::backup::RestoreVerified(site_.env(), AccessToAddress(site_, target_.address()),
+                                      *backup, tell, {});
 }
 
 void ArchiveRestorer::Restore(net::archive::SealedStore& store,

@@ -7,7 +7,8 @@
 #include "engine/node/node.h"
 #include "net/backup/tool/stored/archive_restore.h"
 #include "scenarios/testbed/workloads/archive/simulated_s3.h"
-#include "scenarios/testbed/workloads/reference/dataset.h"
+#include "scenarios/testbed/workloads/concurrent/dataset.h"
+#include "scenarios/testbed/workloads/reference/reference_server.h"
 
 namespace norn::scenarios::workloads {
 

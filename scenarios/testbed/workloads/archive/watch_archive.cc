@@ -18,9 +18,9 @@
 #include "net/wire/utc_time.h"
 #include "scenarios/testbed/spec/fault_set.h"
 #include "scenarios/testbed/workloads/archive/archive_restorer.h"
+#include "scenarios/testbed/workloads/concurrent/dataset.h"
 #include "scenarios/testbed/workloads/concurrent/list_writes.h"
 #include "scenarios/testbed/workloads/concurrent/watchers.h"
-#include "scenarios/testbed/workloads/reference/dataset.h"
 #include "scenarios/testbed/workloads/reference/loss_window.h"
 
 namespace norn::scenarios::workloads {

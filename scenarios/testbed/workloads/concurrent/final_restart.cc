@@ -12,8 +12,8 @@
 #include "scenarios/testbed/operations/steps/true_state.h"
 #include "scenarios/testbed/run/run.h"
 #include "scenarios/testbed/spec/release_names.h"
+#include "scenarios/testbed/workloads/concurrent/dataset.h"
 #include "scenarios/testbed/workloads/concurrent/watchers.h"
-#include "scenarios/testbed/workloads/reference/dataset.h"
 
 namespace norn::scenarios::workloads {
 namespace {

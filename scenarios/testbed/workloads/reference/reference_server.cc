@@ -60,4 +60,13 @@ std::vector<Reply> ReferenceServer::Ask(const Commands& commands) {
   return replies;
 }
 
+Dataset ReadReferenceDataset(Site& site, ReferenceServer& server) {
+  Dataset dataset;
+  const auto ask = [&server](const Commands& commands) { return server.Ask(commands); };
+  if (!ReadServer(site, ask, &dataset)) {
+    site.Abort(CheckId::kConnection, "reference: it does not show its keys");
+  }
+  return dataset;
+}
+
 }  // namespace norn::scenarios::workloads

@@ -6,6 +6,7 @@
 #include <vector>
 
 #include "scenarios/testbed/run/link.h"
+#include "scenarios/testbed/workloads/concurrent/dataset.h"
 
 namespace norn::scenarios::workloads {
 
@@ -28,5 +29,7 @@ class ReferenceServer {
   net::RespClient client_;
   std::string library_;
 };
+
+Dataset ReadReferenceDataset(Site& site, ReferenceServer& server);
 
 }  // namespace norn::scenarios::workloads

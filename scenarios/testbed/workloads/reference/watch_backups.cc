@@ -13,10 +13,11 @@
 #include "engine/base/status.h"
 #include "net/backup/tool/restore.h"
 #include "net/backup/tool/take.h"
+#include "scenarios/testbed/workloads/concurrent/dataset.h"
 #include "scenarios/testbed/workloads/concurrent/list_writes.h"
 #include "scenarios/testbed/workloads/concurrent/watchers.h"
-#include "scenarios/testbed/workloads/reference/dataset.h"
 #include "scenarios/testbed/workloads/reference/loss_window.h"
+#include "scenarios/testbed/workloads/reference/reference_server.h"
 
 namespace norn::scenarios::workloads {
 namespace {
@@ -38,7 +39,8 @@ void RestoreIntoReference(Site& site, ReferenceServer& target, const std::string
                           const net::backup::RestoreOptions& options = {}) {
   target.Ask({{"FLUSHALL"}, {"FUNCTION", "FLUSH"}, {"SELECT", "0"}});
   const absl::Status restored = net::backup::RestoreBackup(
-      site.env(), AccessToReference(site, target), folder, [](const std::string&) {}, options);
+      site.env(), AccessToAddress(site, target.address()), folder, [](const std::string&) {},
+      options);
   site.Judge(CheckId::kRepliesTrue, restored.ok() ? ""
                                                   : fmt::format("backup: {} cannot be restored: {}",
                                                                 folder, MessageOf(restored)));

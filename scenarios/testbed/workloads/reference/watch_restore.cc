@@ -12,9 +12,10 @@
 #include "engine/families/drawn/random_commands.h"
 #include "net/backup/tool/restore.h"
 #include "net/backup/tool/take.h"
+#include "scenarios/testbed/workloads/concurrent/dataset.h"
 #include "scenarios/testbed/workloads/concurrent/watchers.h"
-#include "scenarios/testbed/workloads/reference/dataset.h"
 #include "scenarios/testbed/workloads/reference/loss_window.h"
+#include "scenarios/testbed/workloads/reference/reference_server.h"
 
 namespace norn::scenarios::workloads {
 namespace {
@@ -105,7 +106,7 @@ void WatchRestore(Stage& stage) {
   const std::string folder(kRestoredFolder);
   const auto tell = [&stage](const std::string& line) { stage.Tell("restore: " + line); };
   absl::Status status =
-      net::backup::TakeBackup(site.env(), AccessToReference(site, source), folder, tell);
+      net::backup::TakeBackup(site.env(), AccessToAddress(site, source.address()), folder, tell);
   if (!status.ok()) site.Abort(CheckId::kRepliesTrue, fmt::format("backup: {}", MessageOf(status)));
   RestoredWrites writes(stage);
   const Instant began = site.Now();

@@ -1,8 +1,7 @@
-#include "scenarios/testbed/workloads/reference/dataset.h"
+#include "scenarios/testbed/workloads/concurrent/dataset.h"
 
 #include <fmt/format.h>
 
-#include <functional>
 #include <utility>
 #include <vector>
 
@@ -13,9 +12,6 @@ namespace norn::scenarios::workloads {
 namespace {
 
 constexpr int64_t kExpiresSoonMs = 300'000;
-
-// Returns one reply for each command, or none.
-using AskServer = std::function<std::vector<Reply>(const Commands&)>;
 
 bool ReadDatabase(Site& site, const AskServer& ask, const std::string& database, Dataset* dataset) {
   const std::vector<Reply> names = ask({{"SELECT", database}, {"KEYS", "*"}, {"FT._LIST"}});
@@ -41,6 +37,8 @@ bool ReadDatabase(Site& site, const AskServer& ask, const std::string& database,
   return !replies.empty();
 }
 
+}  // namespace
+
 bool ReadServer(Site& site, const AskServer& ask, Dataset* dataset) {
   const std::vector<Reply> replies = ask({{"INFO", "keyspace"}, {"FUNCTION", "LIST"}});
   if (replies.empty()) return false;
@@ -59,8 +57,6 @@ net::backup::Access AccessToAddress(Site& site, std::string address) {
           }};
 }
 
-}  // namespace
-
 std::optional<Dataset> ReadClusterDataset(Site& site) {
   Dataset dataset;
   Caller caller(site, kOrderTimeout);
@@ -69,15 +65,6 @@ std::optional<Dataset> ReadClusterDataset(Site& site) {
     if (site.is_cluster() ? view == nullptr || !view->self().owns_slots() : node > 0) continue;
     const auto ask = [&](const Commands& commands) { return caller.Ask(node, commands).replies; };
     if (!ReadServer(site, ask, &dataset)) return std::nullopt;
-  }
-  return dataset;
-}
-
-Dataset ReadReferenceDataset(Site& site, ReferenceServer& server) {
-  Dataset dataset;
-  const auto ask = [&server](const Commands& commands) { return server.Ask(commands); };
-  if (!ReadServer(site, ask, &dataset)) {
-    site.Abort(CheckId::kConnection, "reference: it does not show its keys");
   }
   return dataset;
 }
@@ -105,10 +92,6 @@ net::backup::Access AccessToNode(Site& site, size_t node, Duration patience) {
   access.patience = patience;
   if (site.settings().users) access.credentials = {"admin", "admin-password"};
   return access;
-}
-
-net::backup::Access AccessToReference(Site& site, const ReferenceServer& server) {
-  return AccessToAddress(site, server.address());
 }
 
 }  // namespace norn::scenarios::workloads

@@ -1,12 +1,14 @@
 #pragma once
 // All that a backup must keep, read from a cluster or a single server in a form that can be compared.
 
+#include <functional>
 #include <map>
 #include <optional>
 #include <string>
+#include <vector>
 
 #include "net/backup/tool/primaries.h"
-#include "scenarios/testbed/workloads/reference/reference_server.h"
+#include "scenarios/testbed/operations/steps/caller.h"
 
 namespace norn::scenarios::workloads {
 
@@ -16,13 +18,17 @@ using Dataset = std::map<std::string, std::string>;
 
 // Asks the primaries; outside a cluster, the first node. Nullopt: one does not answer.
 std::optional<Dataset> ReadClusterDataset(Site& site);
-Dataset ReadReferenceDataset(Site& site, ReferenceServer& server);
+
+// Returns one reply for each command, or none.
+using AskServer = std::function<std::vector<Reply>(const Commands&)>;
+// Adds what one server has. Returns false if it does not answer.
+bool ReadServer(Site& site, const AskServer& ask, Dataset* dataset);
 
 // Returns the first difference, or "". Only what was the same before and after the backup is compared: a fleet's load goes on.
 std::string WhatIsNotRestored(const Dataset& before, const Dataset& restored, const Dataset& after);
 
-// Returns how the backup tool reaches that node, or the single server.
+// Returns how the backup tool reaches that node, or that address.
 net::backup::Access AccessToNode(Site& site, size_t node, Duration patience);
-net::backup::Access AccessToReference(Site& site, const ReferenceServer& server);
+net::backup::Access AccessToAddress(Site& site, std::string address);
 
 }  // namespace norn::scenarios::workloads
