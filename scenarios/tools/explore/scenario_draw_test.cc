@@ -147,7 +147,7 @@ TEST(DrawScenario, TwoThirdsOfTheClustersWithStepsMayLoseNothing) {
     ++clusters;
     strict += std::ranges::count(features, "synchronous") * std::ranges::count(features, "aof") > 0;
   }
-  EXPECT_NEAR(100 * strict / clusters, 62, 6);
+  EXPECT_NEAR(100.0 * strict / clusters, 62, 6);
 }
 
 TEST(DrawScenario, DrawsCompressionAtTheStartAndAtRunTime) {
