@@ -114,6 +114,22 @@ class SlotMigration(ClusterCase):
         wait_for(lambda: all(row["state"] in ("success", "failed") for row in migrations(self.source)), "both end", 60)
         self.assertEqual(held(self.source) + held(self.servers[2]), before)
 
+    def test_a_target_that_shuts_down_takes_no_slots(self):
+        load(self.servers, 200)
+        before = held(self.source)
+        self.assertEqual(self.target.ask("CONFIG", "SET", "shutdown-timeout", "600"), "OK")
+        with self.target.wire() as lagging:  # a replica that acknowledges nothing holds up the shutdown
+            lagging.send(encode(["PSYNC", "?", "-1"]))
+            wait_for(lambda: "slave0" in self.target.info("replication"), "the replica is known")
+            self.assertEqual(self.target.ask("SET", "c", "v"), "OK")
+            self.target.process.send_signal(signal.SIGTERM)
+            wait_for(lambda: "shutdown_in_milliseconds" in self.target.info("server"), "the shutdown waits")
+            self.assertEqual(self.migrate(0, LAST_SLOT, self.target), "OK")
+            wait_for(lambda: migrations(self.source)[0]["state"] in ("success", "failed"), "the migration ends", 60)
+            self.assertIn("the target is shutting down", migrations(self.source)[0]["message"])
+            self.assertEqual(held(self.source), before)
+            self.assertEqual(self.target.ask("SHUTDOWN", "ABORT"), "OK")
+
     def test_a_write_that_fails_at_the_target_fails_the_migration(self):
         for digit, words in enumerate([("RESTORE", "b", 0, "no payload"), ("SELECT", 2), ("OF.A.LATER.RELEASE", "b")]):
             name, slots = str(digit) * 40, "{0}-{0}".format(slot_of("b") + digit)

@@ -121,6 +121,9 @@ void SlotImports::OnSync(const ClusterCall& call) {
   while (writes && context_.Leads() && context_.member()->election().paused())
     context_.node.env().executor().Park(context_.Now() + kHandoverLook);
   if (!context_.Leads()) return call.reply.Error(kTargetNotPrimary);
+  // The final snapshot would lack the keys, and their slots would be down with this node.
+  if ((writes || WordIs(verb, "ready")) && context_.node.IsShuttingDown())
+    return call.reply.Error("ERR the target is shutting down");
   if (WordIs(verb, "synclog") && count == 3) return durability_.OnSyncLog(call);
   if (WordIs(verb, "syncreplicas") && count == 3) return durability_.OnSyncReplicas(call);
   if (WordIs(verb, "establish") && count >= 6) return OnEstablish(call);
