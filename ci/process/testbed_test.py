@@ -134,7 +134,7 @@ class Testbed(unittest.TestCase):
         self.assertRegex(self.sim("run", "isolated.toml", "--max-lost", "0", code=1).stderr, r"\d\d+ acknowledged writes were lost")
 
     def test_explore_without_an_older_engine_says_that_it_checked_no_upgrade(self) -> None:
-        said = self.sim("explore", "--seeds", "17..18", "--jobs", "1").stdout
+        said = self.sim("explore", "--seeds", "11..12", "--jobs", "1").stdout
         self.assertIn("1 seeds left out", said)
         self.assertIn("no upgrade was checked", said)
 

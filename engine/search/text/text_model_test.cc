@@ -214,6 +214,7 @@ class TextModel : public ::testing::TestWithParam<uint64_t> {
   ModelQuery DrawUnary(int depth, unsigned fields) {
     const size_t form = Below(4);
     const auto named = static_cast<unsigned>(1 + Below(7));
+    const auto terms_before = term_count_;
     const ModelQuery inner = Draw(depth - 1, form == 0 ? fields & named : fields);
     const ModelJudge judge = inner.judge;
     if (form == 0) {
@@ -227,9 +228,10 @@ class TextModel : public ::testing::TestWithParam<uint64_t> {
     if (form == 2) {
       return {"~" + inner.text, [=](const ModelDoc& doc) { return judge(doc).value_or(0); }};
     }
-    return {"((" + inner.text + ")=>{$weight: 3})", [=](const ModelDoc& doc) {
+    const int weight = term_count_ > terms_before ? 3 : 1;  // only words may have another weight
+    return {fmt::format("(({})=>{{$weight: {}}})", inner.text, weight), [=](const ModelDoc& doc) {
               const std::optional<double> score = judge(doc);
-              return score ? std::optional(3 * *score) : std::nullopt;
+              return score ? std::optional(weight * *score) : std::nullopt;
             }};
   }
 

@@ -81,7 +81,8 @@ class DeadShardAtEndpoint : public SeededWorldTest {
     }
     AddMember({{"endpoint-only", "yes"}});
     for (const size_t node : {size_t{0}, size_t{1}, kProxy}) {
-      Insist(Endpoint(node), {"MSET", "a", "third", "b", "first"});
+      Insist(Endpoint(node), {"SET", "a", "third"});
+      Insist(Endpoint(node), {"SET", "b", "first"});
     }
   }
 

@@ -244,7 +244,7 @@ constexpr auto kWorkloads = std::to_array<WorkloadRow>({
     {.name = "restart", .concurrent = [](Stage&) {}, .needs = kFixedNodes},  // concurrent/final_restart.h
     {.name = "guarantees", .concurrent = [](Stage&) {}, .needs = kCluster},  // spec/exact_run.h
     {.name = "moving", .concurrent = WatchMovingSlots, .needs = kEndpoints | kKeyMove, .weight = 40},
-    {.name = "archive", .concurrent = WatchArchive, .final_check = CheckFinalArchive, .needs = kLowLatency | kCluster | kOwnEngine | kPlaintext, .weight = 2, .settings = "archive-url=s3://bucket archive-interval=200 archive-mark-interval=700 archive-keep=3 archive-buffer=||16kb s3-endpoint=http://10.9.0.1:9000 s3-token-service=http://10.9.0.1:9000 s3-role=archiver s3-web-identity-file=nodes.conf"},
+    {.name = "archive", .concurrent = WatchArchive, .final_check = CheckFinalArchive, .needs = kLowLatency | kCluster | kOwnEngine | kPlaintext, .weight = 6, .settings = "archive-url=s3://bucket archive-interval=200 archive-mark-interval=700 archive-keep=3 archive-buffer=||16kb s3-endpoint=http://10.9.0.1:9000 s3-token-service=http://10.9.0.1:9000 s3-role=archiver s3-web-identity-file=nodes.conf"},
 });
 // clang-format on
 

@@ -149,6 +149,8 @@ void DrawHarmlessOptions(Needs /*plan*/, Prng& prng, Scenario* scenario) {
         option.name.starts_with("cluster-single-shard") ||
         !OptionOf(*scenario, option.name).empty())
       continue;
+    // The cost of a planned failover holds if the old primary can resume from the backlog.
+    if (option.name == "repl-backlog-size" && IsExactRun(*scenario)) continue;
     std::string value = Pick(prng, workloads::ValuesOf(option));
     std::ranges::replace(value, '~', ' ');
     SetOption(std::string(option.name), std::move(value), &scenario->node.options);
@@ -293,7 +295,7 @@ std::vector<Feature> FeaturesBeforeWatchers() {
       {.name = "clients", .needs = kMoreOrders | kFixedNodes | kPlaintext, .percent = 130, .draw = DrawClients},
       {.name = "secret", .needs = kSteps | kCluster, .settings = "cluster-secret=the~secret~of~this~scenario", .draw = AddSecretChanges},
       {.name = "sentinel", .needs = kSteps | kSingleShard | kReplicas, .percent = 200, .draw = DrawSentinel, .never_with = group::kSlotMove, .why_never = kOneShardMovesNothing},
-      {.name = "endpoints", .needs = kOneMajority | kCluster, .percent = 150, .settings = "endpoint-port=6380"},
+      {.name = "endpoint-port", .needs = kOneMajority | kCluster, .percent = 150, .settings = "endpoint-port=6380"},
       {.name = "proxies", .needs = kMoreOrders | kCluster, .percent = 70, .draw = DrawProxies},
       {.name = "endpoint-options", .needs = kSteps | kEndpoints, .percent = Feature::kAlways, .draw = DrawEndpointOptions},
       {.name = "shared-user", .needs = kMoreOrders | kEndpoints | kFixedNodes, .draw = AddOwnSteps<Act::kUser>},

@@ -70,7 +70,8 @@ TEST(DrawScenario, DrawsBlindSequencesForBothLayoutsAndModesWithEachPersistence)
     if (plan != "blind") continue;
     EXPECT_EQ(scenario.cluster.shards.high, 1);
     EXPECT_EQ(scenario.cluster.replicas.high, 2);
-    EXPECT_GE(scenario.drill.steps.size(), 3U);
+    // A mixed run leaves out the steps that the last release does not survive.
+    EXPECT_TRUE(scenario.HasReleases() || scenario.drill.steps.size() >= 3) << seed;
     std::string setup = scenario.drill.witness ? "witness" : "";
     const std::string text = ScenarioText(scenario);
     if (text.find("appendonly = \"default\"") != std::string::npos) continue;
