@@ -106,15 +106,20 @@ void EndpointDrain::CloseClientsLater() {
     env::Env& env = node_.env();
     const Instant until = env.clock().Now() + kDrainedClientsStay;
     while (env.clock().Now() < until) env.executor().Park(until);
-    if (calls_off != calls_off_) return;
-    node_.clients().Kill(
-        [](const ClientInfo& info) { return info.session.endpoint.client != nullptr; },
-        /*self=*/{});
+    if (calls_off == calls_off_) CloseClients();
   });
 }
 
+void EndpointDrain::CloseClients() {
+  node_.clients().Kill(
+      [](const ClientInfo& info) { return info.session.endpoint.client != nullptr; },
+      /*self=*/{});
+}
+
+// The clients do not wait for the feeds, which an endpoint that does not answer keeps open.
 void EndpointDrain::Close() {
   FinishLinks();
+  if (began_) CloseClients();
   FinishFeeds();
 }
 

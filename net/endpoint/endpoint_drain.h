@@ -44,6 +44,7 @@ class EndpointDrain final : public ClientDrain {
   size_t PollForwarded(uint32_t executor);
   bool HasAnsweredForwarded(uint32_t executor);
   void CloseClientsLater();
+  void CloseClients();
   void FinishLinks();
   void FinishFeeds();
 
