@@ -248,12 +248,12 @@ class Serve(unittest.TestCase):
     def test_example_for_node(self) -> None:
         install_client()
         said = self.run_example("node", "--test", "checkout.test.js", NODE_PATH=os.path.join(NODE, "node_modules"))
-        self.assertIn("# pass 1", said)
+        self.assertIn(" pass 1\n", said)
 
     def test_example_for_node_redis(self) -> None:
         install_client()
         said = self.run_example("node", "--test", "checkout_node_redis.test.js", NODE_PATH=os.path.join(NODE, "node_modules"))
-        self.assertIn("# pass 1", said)
+        self.assertIn(" pass 1\n", said)
 
 
 if __name__ == "__main__":

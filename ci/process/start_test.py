@@ -158,7 +158,7 @@ class Files(unittest.TestCase):
 
     def test_a_log_that_cannot_be_written_is_named_once(self) -> None:
         done = subprocess.run([NORN, "--port", str(free_port()), "--logfile", "/nonexistent/log"], capture_output=True, text=True,
-                              timeout=60, check=False)
+                              cwd=self.enterContext(tempfile.TemporaryDirectory()), timeout=60, check=False)
         self.assertEqual(done.stderr.count("Can't open the log file"), 1, done.stderr)
 
 

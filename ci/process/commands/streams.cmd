@@ -603,26 +603,22 @@ XGROUP DELCONSUMER s g d
 XGROUP DESTROY s g
 XSETID s 10
 XGROUP CREATE new g $ MKSTREAM
-{as:2} PING x
-{as:2} PING x
-{as:2} PING x
-{as:2} PING x
-{as:2} PING x
-{as:2} PING x
-{as:2} PING x
-{as:2} PING x
-{as:2} PING x
-{as:2} PING x
-{as:2} PING x
-{as:2} PING x
-{as:2} PING x
-{as:2} PING x
-{as:2} PING x
-{as:2} PING x
-{as:2} PING x
-{as:2} PING x
-{as:2} PING x
-{as:2} PING x
-{as:2} PING x
+{as:2} raw ""
+{as:2} raw ""
+{as:2} raw ""
+{as:2} raw ""
+{as:2} raw ""
+{as:2} raw ""
+{as:2} raw ""
+{as:2} raw ""
+{as:2} raw ""
+{as:2} raw ""
+{as:2} raw ""
+{as:2} raw ""
+{as:2} raw ""
+{as:2} raw ""
+{as:2} raw ""
+{as:2} raw ""
+{as:2} raw ""
 {as:2} PING x
 CONFIG SET notify-keyspace-events ""
