@@ -36,6 +36,8 @@ ConnectionProfile::ConnectionProfile(const Scenario& scenario, ConnectionStates 
   if ((fixed & kFlags) == 0) DrawFlags();
   if ((fixed & kRedirect) == 0 && prng_.OneIn(3))
     greeting_.push_back({"CLIENT", "CAPA", "redirect"});
+  // An endpoint closes its subscribers whenever a node of 0.7.0 stops, which a writer would take for a fault.
+  if (scenario.HasReleases()) fixed |= kSubscription;
   if (is_resp3_) DrawPushes(fixed);
   // The login is last, because that user may send none of the commands above.
   if ((fixed & kUser) == 0 && prng_.OneIn(2))
