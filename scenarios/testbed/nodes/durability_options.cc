@@ -45,6 +45,10 @@ bool RecoversUncleanly(const ServerOptions& drawn) {
   return option == drawn.end() ? HasOption(drawn, kResolvedMark) : option->second == "yes";
 }
 
+bool LeavesLogToRelease(const ServerOptions& drawn) {
+  return HasOption(drawn, kResolvedMark) && !HasOption(drawn, "appendonly");
+}
+
 ServerOptions OptionsOfProcess(ServerOptions drawn) {
   const auto found = std::ranges::find(drawn, kResolvedMark, &NamedValue::first);
   if (found == drawn.end()) {

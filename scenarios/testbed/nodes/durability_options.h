@@ -16,6 +16,8 @@ inline constexpr std::string_view kRealDefaults = "default";
 void ResolveRealDefaults(bool is_cluster, bool mixes_releases, ServerOptions* drawn);
 // Tells whether a node with these options has sync-unclean-recovery.
 bool RecoversUncleanly(const ServerOptions& drawn);
+// Tells whether the options leave appendonly to each release's own default.
+bool LeavesLogToRelease(const ServerOptions& drawn);
 // Returns the options that a process is started with.
 ServerOptions OptionsOfProcess(ServerOptions drawn);
 

@@ -54,6 +54,10 @@ void ServerHost::Start() {
     server_ = factory_(env, OptionsOfProcess(options_));
     if (!release_.empty() && release_ != server_->release()) ++release_changes_;
     release_ = server_->release();
+    // Going back needs the manual's step, so a node with the default durability does not do it by chance.
+    if (release_ == kThisRelease && Option(kReleaseOption).contains(' ') &&
+        LeavesLogToRelease(options_))
+      SetOption(std::string(kReleaseOption), release_);
     delays_->SetStarting(true);
     const absl::Status status = server_->Start();
     delays_->SetStarting(false);
