@@ -8,6 +8,7 @@ import signal
 import socket
 import stat
 import subprocess
+import tempfile
 import time
 import unittest
 
@@ -21,8 +22,9 @@ def start_fails(argv, limits=None):
     def lower():
         for kind, value in limits or []:
             resource.setrlimit(kind, value)
-    result = subprocess.run([NORN, *argv], capture_output=True, text=True, timeout=30, check=False, stdin=subprocess.DEVNULL,
-                            preexec_fn=lower if limits else None)
+    with tempfile.TemporaryDirectory() as folder:
+        result = subprocess.run([NORN, *argv], capture_output=True, text=True, timeout=30, check=False, stdin=subprocess.DEVNULL,
+                                cwd=folder, preexec_fn=lower if limits else None)
     return result.returncode, result.stdout + result.stderr
 
 

@@ -7,6 +7,7 @@ import os
 import resource
 import socket
 import subprocess
+import tempfile
 import time
 import unittest
 
@@ -16,7 +17,9 @@ from wire import ErrorReply, Wire, WireError
 
 def refusal(config: bytes, *flags: str) -> str:
     """What a server says that must not start with this file (on standard input)."""
-    done = subprocess.run([NORN, "-", "--port", str(free_port()), *flags], input=config, capture_output=True, timeout=60, check=False)
+    with tempfile.TemporaryDirectory() as folder:
+        done = subprocess.run([NORN, "-", "--port", str(free_port()), *flags], input=config, capture_output=True, cwd=folder, timeout=60,
+                              check=False)
     if done.returncode == 0:
         raise AssertionError("it started")
     return (done.stdout + done.stderr).decode(errors="replace")

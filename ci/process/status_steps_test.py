@@ -125,6 +125,8 @@ class Steps(StatusCase):
         newer.ask("CONFIG", "SET", "cluster-secret", "a secret that the others lack")
         self.await_status(newer, lambda status: "cut-off" in codes(status))
         newer.ask("CLUSTER", "FAILOVER", "TAKEOVER")
+        wait_for(lambda: newer.info("replication")["role"] == "master" and older.info("replication")["connected_slaves"] == "0",
+                 "the replica has left the stream")
         self.write(older, ALL)
         self.await_status(older, lambda status: status["summary"].startswith("Two primaries claim"))
         for gone in ids:
