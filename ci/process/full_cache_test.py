@@ -1,4 +1,4 @@
-"""A full cache evicts for work that needs much memory at once, and its writers do not wait for copies or distant replicas."""
+"""A full cache evicts for large data that it will store, and its writers do not wait for copies or distant replicas."""
 
 import os
 import random
@@ -12,7 +12,7 @@ from memory_relief_test import FULL, LIMIT, LimitedCase, number
 from replication import ReplicationCase, full_syncs, linked
 from wire import Wire, encode
 
-# The budget is 24 MiB, so a command may take 6 MiB without an eviction.
+# A command may take about 25 MiB without an eviction.
 CACHE = {"memory-limit": "96mb", "maxmemory": "48mb", "maxmemory-policy": "allkeys-random"}
 FEED = "for n = 1, ARGV[1] do redis.call('SET', 'feed:' .. n, ARGV[2]) end return redis.call('GET', 'read')"
 
@@ -85,16 +85,25 @@ class Growth(ReplicationCase):
         self.assertGreater(server.ask("MEMORY", "USAGE", "source"), 8 * MB)
         self.assertEqual(server.ask("ZUNIONSTORE", "copy", 1, "source"), 150_000)
 
-    def test_a_pause_stops_the_eviction_for_a_read(self) -> None:
+    def test_what_is_refused_evicts_nothing(self) -> None:
         server = self.serve({**CACHE, "maxmemory-policy": "volatile-random"})
-        server.ask("SETRANGE", "large", 10 * MB, "x")
+        server.ask("SETRANGE", "large", 20 * MB, "x")
         pipeline(server.port, ([*command, "EX", 1000] for command in values("string", 10_000, 48 * MB, "old")))
-        server.ask("CLIENT", "PAUSE", 60_000, "WRITE")
+        server.ask("SET", "small", 1)
         keys = server.ask("DBSIZE")
         self.assertRegex(str(server.ask("DUMP", "large")), "^OOM ")
-        self.assertEqual(server.ask("DBSIZE"), keys)
-        server.ask("CLIENT", "UNPAUSE")
-        self.assertIsInstance(server.ask("DUMP", "large"), bytes)
+        self.assertIn("not enough memory", str(server.ask("EVAL", "return #('x'):rep(6e7)", 0)))
+        with server.wire() as wire:
+            wire.send(encode(["MULTI"]) + encode(["SET", "small", "x" * 10_000]) * 1500)
+            self.assertIn(b"+QUEUED\r\n-OOM ", wire.read_until_closed())
+        self.assertEqual(server.ask("GET", "small"), b"1")
+        self.assertGreater(server.ask("DBSIZE"), keys - 10)
+
+    def test_a_cache_keeps_most_keys_when_it_stops_a_script(self) -> None:
+        server = self.full({"appendonly": "yes", "auto-aof-rewrite-percentage": "0"})
+        keys = server.ask("DBSIZE")
+        self.assertIn("OOM ", str(server.ask("EVAL", "while true do redis.call('SET', KEYS[1], ARGV[1]) end", 1, "state", "x" * 10_000)))
+        self.assertIn(server.ask("DBSIZE") * 100 // keys, range(55, 90))
 
 
 class GrowthInAContainer(LimitedCase):

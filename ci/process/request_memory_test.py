@@ -1,4 +1,4 @@
-"""What a request builds counts against maxmemory and maxmemory-request; cursors stream; a query ends with its client."""
+"""What a request builds counts against the memory limit and maxmemory-request; cursors stream; a query ends with its client."""
 
 import json
 import resource
@@ -92,12 +92,12 @@ class Requests(FolderCase):
         self.assertLess(number(server, "memory", "used_memory_peak"), 20 * MB)
 
     def test_queries_end_at_either_limit(self):
-        server = self.indexed(300, {"maxmemory": "20mb"})
+        server = self.indexed(300, {"maxmemory": "20mb", "memory-limit": "80mb"})
         server.ask("HSET", "k0", "body", "x" * MB, "words", "word " * 100_000)
         for name, query in QUERIES.items():
-            self.assert_refused(server, name, query, "OOM the request needs more memory than 'maxmemory' leaves")
+            self.assert_refused(server, name, query, "OOM the command needs more memory than the process's limit leaves")
         self.assertGreater(number(server, "memory", "used_memory_peak"), 30 * MB)
-        ask(server, "CONFIG SET maxmemory 0 maxmemory-request 8mb")
+        ask(server, "CONFIG SET maxmemory 0 memory-limit 0 maxmemory-request 8mb")
         self.assert_refused(server, "its own limit", QUERIES["long rows"], "'maxmemory-request'")
         passing = ["FT.AGGREGATE", "i", "@n:[1 20]", *GROW, *COUNT]
         self.assertEqual(server.ask(*passing)[1][1], b"20", "rows that only pass do not add up")
@@ -128,11 +128,11 @@ class Requests(FolderCase):
         self.assertGreater(server.ask("EVAL", garbage, 0), 99 * MB, "garbage is collected in time")
 
     def test_reads_work_in_a_full_cache_and_evict_nothing(self):
-        server = self.indexed(3000, {"maxmemory": "4mb", "maxmemory-policy": "allkeys-lru"}, "x" * 2000)
+        server = self.indexed(3000, {"maxmemory": "4mb", "memory-limit": "64mb", "maxmemory-policy": "allkeys-lru"}, "x" * 2000)
         self.assertGreater(number(server, "stats", "evicted_keys"), 0)
         self.assertEqual(len(ask(server, "FT.SEARCH i * LIMIT 0 500")), 1001)
         keys = server.ask("DBSIZE")
-        self.assert_refused(server, "a large one", QUERIES["long rows"], "'maxmemory' leaves")
+        self.assert_refused(server, "a large one", QUERIES["long rows"], "limit leaves")
         self.assertGreater(server.ask("DBSIZE"), keys - 50, "only the buffers of clients take the place of keys")
 
     def test_a_lack_of_addresses_is_an_error(self):

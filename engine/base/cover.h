@@ -20,7 +20,7 @@ struct CoverRow {
 };
 
 // clang-format off
-inline constexpr std::array<CoverRow, 86> kCovers = {{
+inline constexpr std::array<CoverRow, 87> kCovers = {{
     {"vote_not_ready", "a voter denies because it started a moment ago"},
     {"vote_old_ballot", "a voter denies a ballot that it promised to somebody, or a smaller one"},
     {"vote_stale_config", "a voter denies and tells of the shard's later primary (B11)"},
@@ -80,7 +80,8 @@ inline constexpr std::array<CoverRow, 86> kCovers = {{
     {"tier_waits_for_room", "a client waits until values have left memory"},
     {"tier_cleans_page", "the live records of a sparse page are written again"},
     {"tier_reads_again", "a record is read again after an error or a wrong checksum"},
-    {"budget_evicts_for_growth", "a cache evicts for a large result, request or script"},
+    {"budget_evicts_for_growth", "a cache evicts for a large write, or for a script that has written"},
+    {"permit_refused", "a command that may add data is refused its memory"},
     {"sync_stream_spooled", "the writes that wait for a syncing replica go to disk"},
     {"copy_stream_held_back", "the stream beside a copy reaches its limit"},
     {"shard_rejoined", "slots that a replaced primary alone still had follow the others of its shard"},

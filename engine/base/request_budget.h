@@ -15,6 +15,14 @@ namespace norn {
 // So much is granted to every request without a look at any limit.
 inline constexpr Knob kSmallRequestBytes("small-request-bytes", 64 * 1024);
 
+// An effect exists up to so many times at once: at a replica in the open transaction, its queue, its effects and the AOF's buffer.
+inline constexpr uint64_t kCopiesOfEffects = 4;
+// The memory of one argument, beside its bytes, in a parser or in a transaction's queue.
+inline constexpr uint64_t kQueuedArgBytes = 48;
+
+// The reply where the process has no room.
+inline constexpr std::string_view kNoRoomInProcess =
+    "OOM the command needs more memory than the process's limit leaves";
 // The reply where the operating system has refused memory.
 inline constexpr std::string_view kAllocationFailed =
     "OOM the operating system has no memory for the request";
@@ -33,6 +41,8 @@ class RequestBudget {
     used_ += bytes;
     return true;
   }
+  // Takes what is missing to `bytes` in all, for work that builds one growing thing.
+  [[nodiscard]] bool Reach(uint64_t bytes) { return bytes <= used_ || Take(bytes - used_); }
   // Of what was taken. What is left goes back when the budget ends.
   void Give(uint64_t bytes) {
     CHECK(bytes <= used_);
@@ -42,8 +52,13 @@ class RequestBudget {
   uint64_t used() const { return used_; }
   // The reply to the last refusal, without "-"; empty if there was none.
   const std::string& error() const { return error_; }
+  bool refused() const { return !error_.empty(); }
 
  protected:
+  void Reset() {
+    used_ = granted_ = 0;
+    error_.clear();
+  }
   // Asks for `needed` bytes in all. Returns what is granted in all, `needed` or more; or 0, with the reason in `*error`.
   virtual uint64_t Reserve(uint64_t /*needed*/, std::string* /*error*/) { return UINT64_MAX; }
 

@@ -15,6 +15,7 @@
 #include <utility>
 #include <vector>
 
+#include "engine/base/request_budget.h"
 #include "engine/base/time.h"
 #include "engine/base/words.h"
 #include "engine/command/effect.h"
@@ -312,7 +313,8 @@ struct CommandContext {
   const config::DataOptions& options;  // node.config() has the others
   NodeControl& node;
   ScriptControl* scripts = nullptr;  // script_control.h
-  Effect& effect;  // what is to be repeated elsewhere; the words themselves when left alone
+  Effect& effect;         // what is to be repeated elsewhere; the words themselves when left alone
+  RequestBudget& memory;  // the command's permit (command_budget.h)
   KeyEvents* events = nullptr;  // by Notify; null: nobody wants to hear of any
   KeyWait* wait = nullptr;      // where it says that it waits; null: it may not (EXEC)
   NextStep* next =
@@ -322,8 +324,8 @@ struct CommandContext {
   uint64_t first_key_hash = 0;
   SlotId first_key_slot = {};
   bool has_first_key_hash = false;
-  // For a primary's command: if it is refused memory, the runner makes room and runs it again.
-  bool may_await_room = false;
+  // The bytes that AskForData is asking for, or was refused.
+  uint64_t data_bytes = 0;
 
   TypeRules rules() const { return {options, keys.map().hash_seed}; }
   std::string_view word(size_t at) const { return words[at]; }

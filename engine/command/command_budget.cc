@@ -16,33 +16,34 @@ uint64_t CommandBudget::Reserve(uint64_t needed, std::string* error) {
   return 0;
 }
 
-bool AffordsGrowth(const CommandContext& c, uint64_t bytes) {
-  if (!c.session.from_primary) return c.node.AllowsGrowth(bytes);
-  return !c.may_await_room || c.node.AllowsReplicatedGrowth(bytes);
-}
-
-bool RefusesGrowth(CommandContext& c, uint64_t bytes) {
-  if (bytes <= kSmallRequestBytes.value() || AffordsGrowth(c, bytes)) return false;
-  c.reply.Error(kNoRoomInProcess);
+bool AskForData(CommandContext& c, uint64_t bytes, uint64_t temporary_bytes) {
+  c.data_bytes = std::max<uint64_t>(bytes, 1);
+  if (!c.memory.Reach(bytes + temporary_bytes)) return false;
+  c.data_bytes = 0;
   return true;
 }
 
-bool RefusesStringLength(CommandContext& c, const Key& key, uint64_t length_bytes) {
-  if (length_bytes <= kSmallRequestBytes.value()) return false;
-  const EntryRef found = c.DbFor(key).FindAny(key);
-  const uint64_t has_bytes =
-      found && found->IsString() && !found->IsCompressed() ? found->StringLength() : 0;
-  return length_bytes > has_bytes && RefusesGrowth(c, length_bytes - has_bytes);
+bool TakeForData(CommandContext& c, uint64_t bytes, uint64_t temporary_bytes) {
+  if (AskForData(c, bytes, temporary_bytes)) return true;
+  c.reply.Error(c.memory.error());
+  return false;
 }
 
-bool RefusesCopyOf(CommandContext& c, size_t first, size_t end) {
-  uint64_t bytes = 0;
-  for (size_t at = first; at < end; ++at) {
-    const Key key = c.KeyAt(at);
-    const EntryRef found = c.DbFor(key).FindAny(key);
-    if (found) bytes = std::max<uint64_t>(bytes, found->PlainOutsideBytes());
-  }
-  return RefusesGrowth(c, 2 * bytes);  // the result is built first, and the key gets a copy
+bool TakeForString(CommandContext& c, const Key& key, uint64_t length_bytes,
+                   uint64_t appended_bytes) {
+  constexpr uint64_t kPageBytes = 4096;
+  if (length_bytes != 0 && length_bytes <= kPageBytes) return true;
+  const EntryRef found = c.DbFor(key).FindAny(key);
+  if (found && !found->IsString()) return true;
+  const uint64_t old_bytes = found ? found->StringLength() : 0;
+  const uint64_t new_bytes = std::max(old_bytes, length_bytes) + appended_bytes;
+  if (new_bytes <= kPageBytes) return true;
+  if (!found || found->encoding() != Encoding::kOutside || found->IsCompressed())
+    return TakeForData(c, new_bytes);
+  // A string that outgrows its block, or that a reply has borrowed, exists twice while it is copied.
+  const StringBlock& block = *found->value().block();
+  const bool stays = new_bytes <= block.capacity_bytes() && !block.IsLent();
+  return stays || TakeForData(c, new_bytes - old_bytes, old_bytes);
 }
 
 void FinishChangeInPlace(CommandContext& c, const Key& key) {

@@ -123,6 +123,7 @@ struct NodeStats {
   uint64_t data_limit_bytes = 0;            // maxmemory, or less while the process needs the room
   uint64_t snapshot_buffer_bytes = 0;       // old values kept for a snapshot
   bool data_dropped = false;                // for a full sync that is not loaded yet
+  uint64_t asked_peak_bytes = 0;            // the largest growth of counted memory and permits
   uint64_t request_memory_bytes = 0;        // that running requests have reserved
   uint64_t largest_input_buffer_bytes = 0;  // of any client now
   uint64_t largest_output_buffer_bytes = 0;
@@ -201,10 +202,8 @@ class NodeControl {
   virtual void NoteUnreplicatedChange() {}
   // Returns a budget on the node's memory, for the current executor. Handlers use it through command_budget.h. Never parks.
   virtual std::unique_ptr<RequestBudget> NewBudget() { return std::make_unique<RequestBudget>(); }
-  // Tells whether the process can afford that the data grows by so much in one step. Never parks.
-  virtual bool AllowsGrowth(uint64_t /*bytes*/) { return true; }
-  // The same for a primary's command. False only if the memory is free, but in pages that defragmentation has yet to empty.
-  virtual bool AllowsReplicatedGrowth(uint64_t /*bytes*/) { return true; }
+  // Tells whether the data may grow by so much without an eviction. For a command that maxmemory does not check. Never parks.
+  virtual bool DataMayGrow(uint64_t /*bytes*/) { return true; }
   // Parks while the process is close to its limit and memory is being freed. For long work that allocates as it goes.
   virtual void AwaitMemory() {}
   // Tells whether a read may expand a compressed string for good. Never parks.

@@ -235,13 +235,15 @@ class CommandTest : public ::testing::Test {
             .instant = Instant{now_us_ * 1000},
             .options = node_.config_value.options,
             .node = node_,
-            .effect = effect_};
+            .effect = effect_,
+            .memory = memory_};
   }
 
   FakeNode node_;
   EffectLog effects_;
   EffectLog scratch_;
   Effect effect_;
+  RequestBudget memory_;
   const KeyMap map_;
   persist::DumpCodec codec_{nullptr};
   const std::unique_ptr<TestColdStore> cold_ =

@@ -5,13 +5,19 @@
 namespace norn::config {
 
 uint64_t DataCapacity(const Options& options) {
+  // The program and its buffers need this much whatever the limit is, and get a quarter of a small one.
+  constexpr uint64_t kRoomBytes = uint64_t{96} << 20;
   const uint64_t limit = MemoryLimit(options);
-  return limit == 0 ? options.maxmemory : std::min(options.maxmemory, limit - limit / 16);
+  if (limit == 0) return options.maxmemory;
+  if (options.maxmemory != 0) return std::min(options.maxmemory, limit - limit / 16);
+  if (options.memory_limit == 0 && !options.has_kill_limit) return 0;
+  return limit - std::max(limit / 16, std::min(limit / 4, kRoomBytes));
 }
 
 uint64_t BufferBudget(const Options& options) {
   const uint64_t limit = MemoryLimit(options);
-  return options.maxmemory == 0 || limit == 0 ? 0 : (limit - DataCapacity(options)) / 2;
+  const uint64_t capacity = DataCapacity(options);
+  return capacity == 0 || limit == 0 ? 0 : (limit - capacity) / 2;
 }
 
 bool HasTightBudget(const Options& options) {

@@ -19,10 +19,11 @@ inline uint64_t MemoryLimit(const Options& options) {
   return options.memory_limit != 0 ? options.memory_limit : options.usable_memory_bytes;
 }
 
-// Returns maxmemory, or less where that leaves under a sixteenth of the limit.
+// Returns the size of the data from which the node is full: maxmemory, or less where that leaves under a sixteenth of the limit. Without
+// maxmemory it follows from memory-limit, or from a cgroup's limit at which the kernel kills the process. 0: there is none.
 uint64_t DataCapacity(const Options& options);
 
-// Returns 0 if there is no budget: without maxmemory, or without a known limit.
+// Returns 0 if there is no budget: without a DataCapacity, or without a known limit.
 uint64_t BufferBudget(const Options& options);
 
 // Tells whether there is a budget that is smaller than maxmemory. Client buffers then count against the budget alone, and evict no keys.

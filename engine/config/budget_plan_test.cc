@@ -30,10 +30,25 @@ TEST(BudgetPlan, TheBudgetIsHalfOfTheRoomAboveMaxmemory) {
   EXPECT_FALSE(HasTightBudget(SetInContainer({}, {"maxmemory", "100mb"}).after.options));
 }
 
-TEST(BudgetPlan, ThereIsNoneWithoutMaxmemory) {
+TEST(BudgetPlan, ThereIsNoneWithoutMaxmemoryWhereTheKernelDoesNotKill) {
   const Options options = SetInContainer({}, {"maxmemory", "0"}).after.options;
   EXPECT_EQ(BufferBudget(options), 0U);
   EXPECT_EQ(options.repl_backlog_size, 10 * kMebibyte);
+}
+
+TEST(BudgetPlan, AKnownLimitIsEnough) {
+  Config config;
+  config.options.has_kill_limit = true;
+  const Options options = SetInContainer(config, {"maxmemory", "0"}).after.options;
+  EXPECT_EQ(DataCapacity(options), uint64_t{928} << 20);
+  EXPECT_EQ(options.maxmemory, 0U);
+  EXPECT_EQ(options.repl_backlog_size, 10 * kMebibyte);
+  EXPECT_FALSE(HasTightBudget(options));
+  const auto capacity = [](std::string_view limit) {
+    return DataCapacity(SetInContainer({}, {"memory-limit", limit}).after.options) >> 20;
+  };
+  EXPECT_EQ(capacity("128mb"), 96U);
+  EXPECT_EQ(capacity("16gb"), 15U * 1024);
 }
 
 TEST(BudgetPlan, ASixteenthOfTheLimitIsKeptWhateverMaxmemorySays) {

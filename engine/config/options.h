@@ -159,6 +159,7 @@ struct Options : DataOptions, ArchiveOptions {
   // Memory
   int64_t maxmemory_percent = 0;     // of the memory limit; 0: maxmemory was given as a size
   uint64_t usable_memory_bytes = 0;  // of the cgroup or machine; no option, the node sets it
+  bool has_kill_limit = false;       // a cgroup kills the process at some size; likewise
   uint64_t memory_limit = 0;         // bytes; 0: usable_memory_bytes
   int64_t maxmemory_scripts = 0;     // negative: a percentage of maxmemory
   int64_t maxmemory_samples = 0;
@@ -167,7 +168,8 @@ struct Options : DataOptions, ArchiveOptions {
   int64_t value_compression_min = 0;
   bool debug_compress_all = false;
   std::string tier_dir;
-  int64_t tier_size = 0;            // bytes
+  int64_t tier_size = 0;  // bytes
+  int64_t debug_refuse_permits = 0;
   int64_t debug_tier_interval = 0;  // milliseconds
   bool activedefrag = false;
   int64_t active_defrag_ignore_bytes = 0;

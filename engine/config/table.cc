@@ -595,6 +595,7 @@ constexpr Row kTable[] = {
     {"use-exit-on-panic", "", kHidden | kUnused, Bool(&O::use_exit_on_panic, false), E::kNone, G::kDebug, "Exit instead of abort on a panic."},
     {"enable-debug-assert", "", kFixed | kHidden | kUnused, Bool(&O::enable_debug_assert, false), E::kNone, G::kDebug, "Run costly assertions."},
     {"debug-tier-interval", "", kHidden, Int(&O::debug_tier_interval, -1, -1, 60000), E::kNone, G::kDebug, "For tests: milliseconds after which all values move to tier-dir again, however short or hot they are; 0: before each pipeline; -1: never."},
+    {"debug-refuse-permits", "", kHidden, Int(&O::debug_refuse_permits, 0, 0, 1000000), E::kNone, G::kDebug, "For tests: one in so many requests for memory of a command that may add data is refused; 0: none."},
     {"debug-compress-all", "", kHidden, Bool(&O::debug_compress_all, false), E::kNone, G::kDebug, "For tests: compress strings of up to 64 KiB however short they are, even if they grow, and keep replacing the dictionaries."},
     {"debug-context", "", kHidden | kUnused, Text(&O::debug_context, ""), E::kNone, G::kDebug, "Free text for crash reports."},
     {"watchdog-period", "", kHidden, Int(&O::watchdog_period, 0, 0, kIntMax), E::kProcess, G::kDebug, "Milliseconds of a stuck loop after which its stack is logged; 0: off."},

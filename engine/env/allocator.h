@@ -36,6 +36,8 @@ class Allocator {
 
   // Returns the resident memory of the process that no file backs; 0 where that is not known. It takes microseconds.
   virtual uint64_t ResidentBytes() { return 0; }
+  // Returns the counter of all bytes that the calling executor has ever allocated; null where there is none.
+  virtual const uint64_t* AllocationCounter() { return nullptr; }
   // Gives the pages that hold no live block back to the system at once.
   virtual void ReleaseFreedPages() {}
 

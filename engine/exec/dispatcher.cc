@@ -82,6 +82,7 @@ void Dispatcher::Run(std::span<const RawCommand> commands, Session& session, Rep
       YieldTurn();
       continue;  // the client may have been closed meanwhile
     }
+    FollowAllocations(state_);
     const size_t begin = at;
     at = CollectWave(commands, begin, session);
     if (!wave_.empty()) {
@@ -166,6 +167,9 @@ void Dispatcher::AwaitIndexes(Session& session) {
 bool Dispatcher::MayJoinWave(const PreparedCommand& prepared, const Session& session) const {
   const CommandRef& command = prepared.ref;
   if (!prepared.may_join_wave || gate_.MayWaitInWave(command, session)) return false;
+  if (__builtin_expect(command.request_bytes >= state_.budget.plain_request_bytes, 0) &&
+      (gate_.MayWait(command, session) || runner_.NeedsPermit(command, session)))
+    return false;
   if (session.transaction.open || HasFlagsForOneCommand(session)) return false;
   if (__builtin_expect((command.spec->flags & (kAsking | kGetsStrings)) == 0, 1)) return true;
   if (BringsKeyUnderLag(*command.spec, state_) && held_ == nullptr) return false;
@@ -252,12 +256,18 @@ void Dispatcher::AdmitAndRun(PreparedCommand& prepared, Session& session, ReplyW
       result = gate_.Admit(prepared, behind_.size(), session, *sink_);
       clock_is_fresh = false;
     }
+    if (result == GateResult::kRun && runner_.NeedsPermit(prepared.ref, session)) {
+      if (!runner_.TakePermit(prepared.ref, session, *sink_))
+        result = RefuseForMemory(prepared, kNoRoomInProcess, session);
+      clock_is_fresh = false;
+    }
   }
   const auto run = [&] {
     if (result == GateResult::kRun) RunAdmitted(prepared.ref, session, reply);
     if (result == GateResult::kRefused) RefuseSingle(prepared, session, reply);
   };
   clock_is_fresh ? run() : runner_.Perform(run);
+  runner_.permit().ReleaseAfterJournal();
 }
 
 void Dispatcher::RunAdmitted(const CommandRef& command, Session& session, ReplyWriter& reply) {
@@ -295,7 +305,7 @@ void Dispatcher::RunAdmitted(const CommandRef& command, Session& session, ReplyW
   if (copies_.ServeMget(command, session, reply)) return;
   const auto run = [&] { solo_.RunWithLocks(command, session, reply); };
   if (!HasLongPayload(spec, command.Words())) return run();
-  RunWithLongPayload(command, session, state_, *sink_, run);
+  RunWithLongPayload(command, session, state_, *sink_, runner_.permit(), run);
 }
 
 void Dispatcher::RefuseSingle(PreparedCommand& prepared, Session& session, ReplyWriter& reply) {

@@ -242,6 +242,7 @@ void SoloRunner::RunScript(CommandRef command, std::span<const RawCommand> behin
   }
   std::optional<ScriptCall> call = ScriptCall::Resolve(command, session, state_, runner_, reply);
   if (!call) return;
+  runner_.permit().Release();  // the interpreter asks for the arguments itself
   bool wrote = false;
   for (bool done = false; !done;) {
     MemoryTurn turn;
@@ -308,6 +309,7 @@ void SoloRunner::AwaitKeys(const CommandRef& command, KeyWait wait, LockSet& loc
                         CanSuspend(command.words, session, *sink_);
   if (suspends) blocked->CopyArgs();
   locks.Release();
+  runner_.permit().Release();
   // Sends the replies to the earlier commands of the pipeline.
   if (!sink_->Drain()) blocked->Unblock(BlockedCall::End::kClosed);
   if (!suspends) return AwaitBlocked(*blocked, session, reply);

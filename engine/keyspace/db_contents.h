@@ -65,6 +65,9 @@ struct ColdSums {
 };
 
 struct DbContents {
+  // The memory that UsedBytes omits for a database with keys: this object, and its pool's first page.
+  static constexpr uint64_t kFixedBytes = uint64_t{7} * 1024;
+
   DbContents(uint64_t hash_seed, const std::optional<SlotShare>& share)
       : tables(hash_seed, share), labels(hash_seed) {}
   // Leaves `other` empty and fit for use.

@@ -121,7 +121,12 @@ size_t Keyspace::RememberedFor() const { return access_policy_.adaptive ? KeyCou
 
 uint64_t Keyspace::UsedBytes() const {
   uint64_t bytes = reclaimer_.UsedBytes() + evicted_keys_.UsedBytes() + tracking_.UsedBytes();
-  for (const auto& db : UsedDbs()) bytes += db == nullptr ? 0 : db->UsedBytes();
+  // The fixed memory of one database belongs to the program's overhead.
+  uint64_t fixed_bytes = 0;
+  for (const auto& db : UsedDbs()) {
+    const uint64_t used_bytes = db == nullptr ? 0 : db->UsedBytes();
+    if (used_bytes != 0) bytes += used_bytes + std::exchange(fixed_bytes, DbContents::kFixedBytes);
+  }
   return bytes;
 }
 

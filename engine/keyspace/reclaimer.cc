@@ -10,6 +10,9 @@ namespace norn {
 
 void Reclaimer::Discard(DbContents contents) {
   const size_t keys = contents.tables.size();
+  if (contents.UsedBytes() == 0 && !contents.tables.snapshot_running()) return;
+  // Flushes of small databases can follow each other faster than housekeeping frees them.
+  if (databases_.size() > 1) ReclaimSome(kEffortAtOnce);
   databases_.push_back({std::move(contents), keys});
 }
 
@@ -84,6 +87,7 @@ void Reclaimer::EndSnapshot() {
 uint64_t Reclaimer::PendingBytes() const {
   uint64_t bytes = objects_.UsedBytes() + values_.UsedBytes();
   for (const Pending& pending : databases_) bytes += pending.contents.UsedBytes();
+  if (databases_.size() > 1) bytes += (databases_.size() - 1) * DbContents::kFixedBytes;
   return bytes;
 }
 

@@ -6,6 +6,7 @@
 
 #include "engine/base/check.h"
 #include "engine/base/plant.h"
+#include "engine/config/budget_plan.h"
 #include "engine/exec/memory/memory_budget.h"
 #include "engine/exec/memory/room.h"
 #include "engine/exec/partition/copies/hot_copies.h"
@@ -264,17 +265,18 @@ void Cron::KeepShard(uint32_t shard, Upkeep& upkeep, bool expires, size_t* track
   for (uint32_t i = 0; i < keyspace.databases_used(); ++i) {
     if (Db* db = keyspace.FindDb(DbIndex{i}); db != nullptr) db->CompactSome(kCompactSegments);
   }
-  if (state_.options().maxmemory != 0) ReturnRoom(state_, shard);
+  if (state_.options().maxmemory != 0 || state_.budget.on()) ReturnRoom(state_, shard);
 }
 
 // Valkey: what replicas have not taken yet does not count, or evicting, which tells them of more, would go on for ever.
 void Cron::CountClientMemory() {
-  if (state_.options().maxmemory == 0) return;
+  if (config::DataCapacity(state_.options()) == 0) return;
   RefreshBudget(state_);
   uint64_t bytes = ScriptCacheBytes(state_);
   if (state_.index == 0) bytes += state_.compressor->Stats().dictionary_bytes;
   // Evicting cold keys frees almost no memory, so one long reply would cost all of them.
-  const bool counts_buffers = !state_.budget.tight && state_.tier == nullptr;
+  const bool counts_buffers =
+      state_.options().maxmemory != 0 && !state_.budget.tight && state_.tier == nullptr;
   counted_buffer_bytes_ =
       counts_buffers ? ClientMemoryBytes(clients_, ReplicaBuffers::kLeaveOut) : 0;
   bytes += counted_buffer_bytes_;

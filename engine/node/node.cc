@@ -8,6 +8,7 @@
 #include "engine/base/hash.h"
 #include "engine/command/inexact_arguments.h"
 #include "engine/config/budget_plan.h"
+#include "engine/env/allocator.h"
 #include "engine/exec/admit/routing.h"
 #include "engine/exec/group/transaction.h"
 #include "engine/exec/indexes/index_service.h"
@@ -85,6 +86,8 @@ Node::Node(env::Env& env, config::Config config, HostFacts host)
       tracking_limit_(env.executor()),
       journal_(env.executor()) {
   config.options.usable_memory_bytes = env.Stats().total_memory_bytes;
+  if (env::Allocator* const allocator = env::Allocator::Of(env))
+    config.options.has_kill_limit = allocator->ReadLimit().kill_bytes != 0;
   config::Settle(config.options);
   config.options.has_started = true;
   const KeyMap key_map = MakeShards(config.options);
@@ -308,19 +311,7 @@ std::unique_ptr<RequestBudget> Node::NewBudget() {
   return std::make_unique<RequestMemory>(Here().state);
 }
 
-bool Node::AllowsGrowth(uint64_t bytes) {
-  ExecutorState& state = Here().state;
-  if (BudgetAllowsGrowth(state, bytes)) return true;
-  state.budget.refused_bytes = bytes;
-  return false;
-}
-
-bool Node::AllowsReplicatedGrowth(uint64_t bytes) {
-  ExecutorState& state = Here().state;
-  if (!NeedsCompaction(state, bytes)) return true;
-  state.budget.refused_bytes = bytes;
-  return false;
-}
+bool Node::DataMayGrow(uint64_t bytes) { return norn::DataMayGrow(Here().state, bytes); }
 
 void Node::AwaitMemory() { PaceLongWork(Here().state); }
 
@@ -330,7 +321,8 @@ void Node::AwaitMemory() { PaceLongWork(Here().state); }
 bool Node::AllowsExpansionByRead() {
   constexpr uint64_t kReadsPerExpansion = 64;
   ExecutorState& state = Here().state;
-  if (state.options().maxmemory == 0) return ProcessHasRoomFor(state, 0);
+  if (state.options().maxmemory == 0)
+    return !state.budget.tight && MissingRoom(state, 0, Ceiling::kHigh) == 0;
   const uint64_t bytes = state.memory->NodeBytes(env_.executor());
   const uint64_t limit = DataLimit(state);
   if (bytes >= limit / 2 && !state.eviction_random.OneIn(kReadsPerExpansion)) return false;

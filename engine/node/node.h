@@ -187,8 +187,7 @@ class Node : public NodeControl {
   Monitors& monitors() override { return *monitors_; }
   ReplicationControl& replication() override { return *replication_; }
   std::unique_ptr<RequestBudget> NewBudget() override;
-  bool AllowsGrowth(uint64_t bytes) override;
-  bool AllowsReplicatedGrowth(uint64_t bytes) override;
+  bool DataMayGrow(uint64_t bytes) override;
   void AwaitMemory() override;
   bool AllowsExpansionByRead() override;
   void CountGrowthByRead(uint32_t partition) override;

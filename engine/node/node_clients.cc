@@ -152,14 +152,18 @@ ClientInfo NodeClients::Describe(ClientHandle& client) {
     info.patterns = session.subscriptions->patterns.size();
     info.shard_channels = session.subscriptions->shard_channels.size();
   }
+  // The queue and the watched keys may be long, so they are set aside while the session is copied.
+  Session& own = client.session();
+  std::vector<QueuedCommand> queue = std::exchange(own.transaction.queue, {});
+  std::vector<WatchedKey> watched = std::exchange(own.watched, {});
   info.session = session;
+  own.transaction.queue = std::move(queue);
+  own.watched = std::move(watched);
   info.session.handle = nullptr;
   info.session.subscriptions.reset();
   if (session.tracking != nullptr) {
     info.session.tracking = std::make_shared<ClientTracking>(*session.tracking);
   }
-  info.session.transaction.queue.clear();
-  info.session.watched.clear();
   info.session.watched_by_hash.reset();
   return info;
 }

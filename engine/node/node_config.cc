@@ -9,6 +9,7 @@
 #include "engine/config/durability.h"
 #include "engine/config/rewrite.h"
 #include "engine/config/secret_words.h"
+#include "engine/env/allocator.h"
 #include "engine/env/file_modes.h"
 #include "engine/exec/admit/routing.h"
 #include "engine/exec/memory/room.h"
@@ -158,6 +159,8 @@ void NodeConfig::SetUsableMemory(uint64_t bytes) {
   changing_ = true;
   config::Config before = states_[0]->config;
   const uint64_t old_bytes = std::exchange(before.options.usable_memory_bytes, bytes);
+  if (env::Allocator* const allocator = env::Allocator::Of(env_))
+    before.options.has_kill_limit = allocator->ReadLimit().kill_bytes != 0;
   const auto change = config::Set(before, {}, {});
   if (change.ok() && ApplyEffects(*change, before).ok()) {
     hooks_.adopt(change->after);

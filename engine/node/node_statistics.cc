@@ -79,15 +79,6 @@ class ReportLock {
   const bool held_;
 };
 
-// Sets the word to `value` unless it is greater, and returns the result.
-uint64_t RaiseWord(env::Executor& executor, env::SharedWord* word, uint64_t value) {
-  for (;;) {
-    const uint64_t found = LoadWord(executor, word);
-    if (found >= value) return found;
-    executor.CompareAndSwap(word, found, value);
-  }
-}
-
 }  // namespace
 
 // What one executor adds to the node's figures.
@@ -305,6 +296,7 @@ NodeStats NodeStatistics::Gather(Looks looks, bool details) {
     sum.tls = tls_facts_;
     BufferAccount& buffers = states_[0]->memory->buffers();
     sum.budget_used_bytes = states_[0]->budget.on() ? BufferBytes(*states_[0]) : 0;
+    sum.asked_peak_bytes = AskedMemoryPeak(*states_[0]);
     sum.process_bytes = MeasureProcess(*states_[0]);
     sum.data_limit_bytes = DataLimit(*states_[0]);
     sum.snapshot_buffer_bytes = buffers.sum(BufferKind::kSentSnapshot).Load(env_.executor()) +
@@ -374,6 +366,7 @@ void NodeStatistics::Reset() {
   // This fails only if Gather has just stored the present figure.
   env_.executor().CompareAndSwap(&reported_peak_bytes_,
                                  LoadWord(env_.executor(), &reported_peak_bytes_), 1);
+  OnExecutor(env_.executor(), 0, [this] { ResetAskedMemoryPeak(*states_[0]); });
   if (replication_ != nullptr) replication_->ResetStats();
   node_.OnEveryShard([](uint32_t, Keyspace& keyspace) {
     // Not a counter of work but a fact about the data.

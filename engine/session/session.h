@@ -55,6 +55,7 @@ struct Transaction {
   bool broken = false;  // a command was refused while queueing: EXEC answers EXECABORT
   std::vector<QueuedCommand> queue;
   size_t queued_bytes = 0;
+  size_t queued_args = 0;  // counts two more for each command, whose entry in `queue` takes as much
 };
 
 // CLIENT REPLY. The dispatcher turns kSkipNext into kSkipThis for the command after it.

@@ -79,6 +79,8 @@ class LoosePlace final : public ValuePlace {
   void Erase() override;
   void NoteChanges(size_t) override {}
 
+  // Returns the memory of the value, at constant cost.
+  uint64_t UsedBytes() const { return object_ != nullptr ? object_->UsedBytes() : bytes().size(); }
   // Requires exists(); nothing is left here.
   DetachedValue Take(ValueType type);
 

@@ -115,7 +115,6 @@ std::vector<HeldBuffer> BudgetEnforcer::ListHeld() {
 
 void BudgetEnforcer::Recount() {
   uint64_t peer_bytes = 0;
-  uint64_t draining_bytes = 0;
   const Backlog& backlog = stream_.backlog();
   const PeerRoom room{.backlog_bytes = backlog.limit_bytes(),
                       .beyond_bytes = state().budget.allowance_bytes / 2};
@@ -127,7 +126,6 @@ void BudgetEnforcer::Recount() {
     snapshot_is_stalled |= held.kind == BufferKind::kSentSnapshot && is_stalled;
     if (held.kind != BufferKind::kPeers || !held.slows_writes || is_stalled) continue;
     peer_is_behind |= HasFilled(held, room);
-    if (!held.full_sync) draining_bytes += held.bytes;
   }
   SetBudgetFlag(state(), BudgetFlag::kSnapshotStalled, snapshot_is_stalled);
   if (SetBudgetFlag(state(), BudgetFlag::kPeerIsBehind, peer_is_behind) && peer_is_behind) {
@@ -135,7 +133,6 @@ void BudgetEnforcer::Recount() {
     RefreshBudgetEverywhere(node_);
   }
   SetBuffer(state(), BufferKind::kPeers, peer_bytes);
-  account().draining_bytes.Store(state().env.executor(), draining_bytes);
   const size_t backlog_bytes_max = std::max(backlog.limit_bytes(), backlog.retained_bytes_max());
   SetBuffer(state(), BufferKind::kBacklog, std::min(backlog.size(), backlog_bytes_max));
   SetBuffer(state(), BufferKind::kLog, node_.replication_host().log().held_bytes());
@@ -151,7 +148,10 @@ void BudgetEnforcer::LogPlan() {
   logged_backlog_bytes_ = backlog;
   if (budget == 0) return;
   watcher_.Start();
-  if (config::HasTightBudget(options)) {
+  if (options.maxmemory == 0) {
+    state().log.Notice("maxmemory is not set: writes are refused from {} bytes of data (limit {})",
+                       config::DataCapacity(options), config::MemoryLimit(options));
+  } else if (config::HasTightBudget(options)) {
     state().log.Notice(
         "Memory budget: {} bytes for buffers, of which {} for the replication backlog (limit {}, "
         "maxmemory {})",

@@ -31,14 +31,14 @@ constexpr uint64_t kGatheredSteps = 8;
 // While memory is short, a reply buffer above this capacity is freed after each send.
 constexpr size_t kKeptReplyBytesMax = size_t{64} * 1024;
 
-// Tells whether the request at the start of `input`, or its transaction, is a write that the client's
-// user may send.
-bool IsAllowedWrite(std::string_view input, const Session& session, ExecutorState& state) {
-  const auto writes = [](const QueuedCommand& queued) { return Reaches(*queued.spec); };
-  if (std::ranges::any_of(session.transaction.queue, writes)) return true;
+// Tells whether the request at the start of `input` is a write that adds data, outside of a
+// transaction, and that the client's user may send.
+bool IsAllowedPlainWrite(std::string_view input, const Session& session, ExecutorState& state) {
   const std::string_view name = NameAtStart(input);
   const CommandSpec* const spec = state.names.Resolve({&name, 1}).spec;
-  if (spec == nullptr || !Reaches(*spec)) return false;
+  if (session.transaction.open || spec == nullptr || !spec->Has(kDenyOom) ||
+      spec->placement != Placement::kKeys)
+    return false;
   if (session.unrestricted) return true;
   // The arguments have not arrived yet, so only the right to the command itself is checked.
   std::vector<std::string_view> args(static_cast<size_t>(std::abs(spec->arity)), "0");
@@ -46,22 +46,6 @@ bool IsAllowedWrite(std::string_view input, const Session& session, ExecutorStat
   const CommandLineOf line{*spec, args, session.db.value,
                            static_cast<uint32_t>(state.options().databases)};
   return CheckAccess(*session.user, line).denial != acl::Denial::kCommand;
-}
-
-// Lets a cache make room for a request or transaction of `bytes`. A transaction's length is known
-// only at its end, so the cache keeps half of its data. Parks.
-void EvictForRequest(ExecutorState& state, uint64_t bytes) {
-  const auto make_room = [&state](uint64_t wanted) {
-    const uint64_t data_bytes = state.memory->NodeBytes(state.env.executor());
-    const uint64_t free_bytes = SaturatingSub(DataLimit(state), data_bytes);
-    const uint64_t missing = SaturatingSub(wanted, RequestInputBytesMax(state));
-    return Runner(state).MakeRoomFor({.bytes = free_bytes + BytesWithCopies(state, missing),
-                                      .data_bytes_min = DataLimit(state) / 2});
-  };
-  // The first amount leaves room for further commands of a transaction. The second still has a
-  // margin, because an eviction raises the limit by a little less than it frees.
-  if (!make_room(bytes + bytes / 4) && bytes > RequestInputBytesMax(state))
-    make_room(bytes + bytes / 8);
 }
 
 }  // namespace
@@ -80,7 +64,6 @@ void BufferLimiter::CountMemory() {
 }
 
 void BufferLimiter::Uncount() {
-  if (running_input_bytes_ != 0) SetRunningInput(0);
   turn_.Release(state());
   client_.node.client_memory().Count(-std::exchange(counted_bytes_, 0));
   if (budgeted_bytes_ != 0) {
@@ -175,12 +158,8 @@ absl::Status BufferLimiter::ReserveInput(WorkArea& area, ReplySink& sink) {
   if (bytes <= kUnreservedBytesMax || !session().authenticated) return absl::OkStatus();
   const auto is_gone = [this] { return client_.closing; };
   if (bytes <= reserved_input_bytes_) return absl::OkStatus();
-  SetRunningInput(0);
-  if (bytes > RequestInputBytesMax(state())) RefreshBudget(state());
-  if (bytes > RequestInputBytesMax(state()) &&
-      IsAllowedWrite(area.input.view(), session(), state()))
-    EvictForRequest(state(), bytes);
-  if (bytes > RequestInputBytesMax(state())) return DropRequest(area, bytes);
+  const uint64_t needed_bytes = reader_.NeededBytes(area);
+  if (!CanRun(area, needed_bytes)) return DropRequest(area, bytes, needed_bytes);
   const uint64_t wanted = bytes + kSmallClientBytes;
   // A forwarded request does not wait, because its bytes have left the socket already. Another node
   // must not wait behind clients either.
@@ -191,21 +170,34 @@ absl::Status BufferLimiter::ReserveInput(WorkArea& area, ReplySink& sink) {
       area.replies.Release();
       if (area.input.size() <= kUnreservedBytesMax) ShrinkToFit(area.input);
     }
-    turn_.AwaitForInput(state(), session(), {.own_bytes = budgeted_bytes_, .more_bytes = more},
-                        is_gone);
+    const uint64_t cost_bytes = reserved_input_bytes_ == 0 ? needed_bytes - bytes : 0;
+    turn_.AwaitForInput(
+        state(), session(),
+        {.own_bytes = budgeted_bytes_, .more_bytes = more, .cost_bytes = cost_bytes}, is_gone);
   }
   reserved_input_bytes_ = wanted;
-  SetRunningInput(bytes);
   RecountInBudget();
   return client_.closing ? absl::CancelledError() : absl::OkStatus();
 }
 
-absl::Status BufferLimiter::DropRequest(WorkArea& area, uint64_t bytes) {
+bool BufferLimiter::CanRun(const WorkArea& area, uint64_t needed_bytes) {
+  if (needed_bytes <= state().budget.free_bytes / 2 || FitsAtRest(state(), needed_bytes))
+    return true;
+  if (!IsAllowedPlainWrite(area.input.view(), session(), state())) return false;
+  // The room is made for the whole request, so that nothing is evicted for one that cannot fit.
+  const uint64_t expected_bytes = reader_.ExpectedBytes(area);
+  Runner(state()).MakeRoomFor({.bytes = SaturatingSub(expected_bytes, reader_.InputBytes()),
+                               .evicted_bytes_max = DataLimit(state()) / 2});
+  return FitsAtRest(state(), needed_bytes);
+}
+
+absl::Status BufferLimiter::DropRequest(WorkArea& area, uint64_t bytes, uint64_t needed_bytes) {
   NORN_COVER("budget_drops_client");
   ++state().stats.memory_budget_disconnections;
   const std::string why = fmt::format(
-      "the request or transaction has {} bytes or more, and the memory limit leaves room for {}",
-      bytes, RequestInputBytesMax(state()));
+      "the request or transaction has {} bytes or more, and the memory limit leaves no room for "
+      "the {} that running it takes",
+      bytes, needed_bytes);
   state().log.Warning("The memory budget is short: disconnecting a client, because {}: {}", why,
                       client_.Describe());
   EndReservation();
@@ -218,13 +210,6 @@ absl::Status BufferLimiter::DropRequest(WorkArea& area, uint64_t bytes) {
 void BufferLimiter::EndReservation() {
   reserved_input_bytes_ = 0;
   turn_.Release(state());
-}
-
-void BufferLimiter::SetRunningInput(uint64_t bytes) {
-  // B4 of memory_budget.h
-  if (!state().budget.tight || bytes < state().budget.step_bytes) bytes = 0;
-  const auto change = static_cast<int64_t>(bytes - std::exchange(running_input_bytes_, bytes));
-  if (change != 0) state().memory->buffers().running_input.Add(state().env.executor(), change);
 }
 
 // ---- output ----

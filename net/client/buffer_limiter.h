@@ -45,13 +45,6 @@ class BufferLimiter {
   // Cancelled: the client is closing.
   absl::Status ReserveInput(WorkArea& area, ReplySink& sink);
   uint64_t reserved_input_bytes() const { return reserved_input_bytes_; }
-  // The connection calls these two before and after it runs a batch.
-  void BeginBatch() {
-    if (reserved_input_bytes_ != 0) SetRunningInput(reader_.InputBytes());
-  }
-  void EndBatch() {
-    if (running_input_bytes_ != 0) SetRunningInput(0);
-  }
   // Ends the reservation of a request that has arrived. A transaction keeps its reservation until
   // EXEC.
   void EndRequest() {
@@ -81,11 +74,11 @@ class BufferLimiter {
   bool RecountInBudget();
   // Updates the client's share of the budget. Returns false if the client must be closed.
   [[nodiscard]] bool CountInBudget();
-  absl::Status DropRequest(WorkArea& area, uint64_t bytes);
+  // Tells whether a request that needs `needed_bytes` can run once other work has ended. A cache
+  // evicts for a plain write. Parks.
+  bool CanRun(const WorkArea& area, uint64_t needed_bytes);
+  absl::Status DropRequest(WorkArea& area, uint64_t bytes, uint64_t needed_bytes);
   void EndReservation();
-  // Sets the client's share of BufferAccount::running_input. The share is 0 while the client waits
-  // for memory.
-  void SetRunningInput(uint64_t bytes);
   void ThrottleReplies();
   void Close() { session().handle->Kill(/*after_reply=*/false); }
 
@@ -94,7 +87,6 @@ class BufferLimiter {
   ReplySender& sender_;
   int64_t counted_bytes_ = 0;  // the client's share of maxmemory-clients
   uint64_t budgeted_bytes_ = 0;
-  uint64_t running_input_bytes_ = 0;
   uint64_t reserved_input_bytes_ = 0;
   MemoryTurn turn_;
   uint64_t progress_bytes_ = 0;  // the bytes that had been read or sent at progress_at_

@@ -193,7 +193,6 @@ bool Connection::ProcessAhead(WorkArea& area) {
 
 bool Connection::RunBatch(WorkArea& area) {
   is_answerable_ = false;
-  limiter_.BeginBatch();
   limiter_.EndRequest();
   sender_.NoteLogin();
   reader_.ListCommands(area);
@@ -208,7 +207,6 @@ bool Connection::RunBatch(WorkArea& area) {
   } else {
     area.service->Run(area.commands, session(), reply, *this);
   }
-  limiter_.EndBatch();
   reader_.ReleasePlacedArgs();
   limiter_.EndRequest();  // ends the reservation of a transaction after EXEC
   if (area.replies.exceeded()) limiter_.CloseOverLimit();

@@ -44,6 +44,11 @@ env::Allocator* MeasuringAllocator(env::Env& env) {
   return allocator != nullptr && allocator->ResidentBytes() != 0 ? allocator : nullptr;
 }
 
+bool MayBeTight(const config::Options& options) {
+  return options.maxmemory == 0 ? config::BufferBudget(options) != 0
+                                : config::HasTightBudget(options);
+}
+
 // Returns the memory of the buffers that will drain without an eviction (W2). A buffer that has
 // doubled can take twice the size of its contents.
 uint64_t DrainingBytes(ExecutorState& state, bool clients_stay) {
@@ -67,7 +72,7 @@ MemoryWatcher::MemoryWatcher(Node& node)
     : node_(node), state_(node.state(0)), allocator_(MeasuringAllocator(node.env())) {}
 
 void MemoryWatcher::Start() {
-  if (started_ || (allocator_ == nullptr && !config::HasTightBudget(state_.options()))) return;
+  if (started_ || (allocator_ == nullptr && !MayBeTight(state_.options()))) return;
   started_ = true;
   env::Executor& executor = state_.env.executor();
   SpawnFiber(executor, [this, &executor] {
@@ -207,6 +212,7 @@ void MemoryWatcher::FindRoom(uint64_t process_bytes) {
 
 bool MemoryWatcher::MayEvict() {
   const config::Options& options = state_.options();
+  if (options.maxmemory == 0) return false;
   if (state_.tier != nullptr && state_.tier->MakesRoom(state_)) return true;
   return options.maxmemory_policy != config::MaxmemoryPolicy::kNoEviction &&
          !(state_.condition.replica && options.replica_ignore_maxmemory);

@@ -9,6 +9,7 @@
 #include "engine/base/knob.h"
 #include "engine/base/words.h"
 #include "engine/command/status_control.h"
+#include "engine/exec/memory/memory_budget.h"
 #include "engine/exec/run/runner.h"
 #include "engine/families/connection/client_filter.h"
 
@@ -311,13 +312,29 @@ bool RequestReader::ReceivesLongArgs() const {
 }
 
 uint64_t RequestReader::InputBytes() const {
-  return input_.size() + session().transaction.queued_bytes +
+  const Transaction& transaction = session().transaction;
+  return input_.size() + transaction.queued_bytes +
+         (transaction.queued_args + parser_.args_read()) * kQueuedArgBytes +
          (client_.area == nullptr ? 0 : client_.area->input.size()) +
          (placed_ == nullptr ? 0 : placed_->size_bytes());
 }
 
 uint64_t RequestReader::AnnouncedBytes(const WorkArea& area) const {
   return InputBytes() + (FillsPlacedArg() ? 0 : parser_.BytesWanted(area.input.size()));
+}
+
+uint64_t RequestReader::NeededBytes(const WorkArea& area) const {
+  const uint64_t args = session().transaction.queued_args + parser_.args_read();
+  const uint64_t bytes = AnnouncedBytes(area);
+  return bytes + RequestCost(state(), bytes - args * kQueuedArgBytes, args);
+}
+
+uint64_t RequestReader::ExpectedBytes(const WorkArea& area) const {
+  if (parser_.args_read() == 0 || parser_.args_left() <= 1) return NeededBytes(area);
+  const uint64_t placed = placed_ == nullptr || FillsPlacedArg() ? 0 : placed_->size_bytes();
+  const uint64_t args = parser_.args_left() - 1;
+  const uint64_t bytes = (parser_.bytes_read() + placed) / parser_.args_read() * args;
+  return NeededBytes(area) + bytes + args * kQueuedArgBytes + RequestCost(state(), bytes, args);
 }
 
 size_t RequestReader::RefreshSizes() {

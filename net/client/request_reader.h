@@ -94,10 +94,15 @@ class RequestReader {
   bool HasLongInput(const WorkArea& area) const;
   // Returns true if the previous request or the arriving request has a long argument.
   bool ReceivesLongArgs() const;
-  // Returns the bytes of the buffered input and of the client's open transaction.
+  // Returns the memory of the buffered input and of the client's open transaction.
   uint64_t InputBytes() const;
   // Returns InputBytes plus the bytes that the request has announced but not yet sent.
   uint64_t AnnouncedBytes(const WorkArea& area) const;
+  // Returns AnnouncedBytes plus the memory that running the request or its transaction will take.
+  uint64_t NeededBytes(const WorkArea& area) const;
+  // Returns what NeededBytes will be for the whole request, if its further arguments are as long as
+  // the earlier ones.
+  uint64_t ExpectedBytes(const WorkArea& area) const;
   // Updates the query buffer's sizes in the session, and returns the memory that the input takes.
   size_t RefreshSizes();
 

@@ -208,7 +208,7 @@ class OwnerLink {
   void Deliver(LinkedStream& stream, std::string_view bytes) {
     const auto limit = static_cast<size_t>(hub_.state().options().client_query_buffer_limit);
     if (stream.unread_bytes() >
-        std::max(RequestInputBytesMax(hub_.state()), kFramePayloadBytesMax)) {
+        std::max(hub_.state().budget.allowance_bytes / 2, kFramePayloadBytesMax)) {
       ClientHandle* const client =
           hub_.node().clients().registry(hub_.state().index).Find(stream.client());
       return client != nullptr ? client->CloseForBudget() : stream.Close();

@@ -634,7 +634,7 @@ void ReplicaLink::CompactForInput(size_t bytes) {
   if (bytes <= compacted_for_bytes_ + compacted_for_bytes_ / 2) return;
   compacted_for_bytes_ = bytes;
   ExecutorState& state = node_.state(0);
-  Runner(state).CompactFor(BytesWithCopies(state, bytes));
+  Runner(state).CompactFor(bytes + RequestCost(state, bytes, 0));
 }
 
 // After a long command both buffers would keep several times its size.

@@ -227,8 +227,12 @@ RespParser::Step RespParser::ParseWords(std::string_view input, const ParseLimit
   }
   batch.words.resize(batch_begin);
   if (step != Step::kDone) return step;
+  constexpr size_t kKeptWordsMax = 256;
+  const bool is_long = partial_.size() > kKeptWordsMax;
+  if (is_long) batch.words.reserve(batch_begin + partial_.size());
   for (const Word& word : partial_) batch.words.push_back(input.substr(word.at, word.bytes));
   partial_.clear();
+  if (is_long) partial_.shrink_to_fit();
   return Step::kDone;
 }
 

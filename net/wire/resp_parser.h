@@ -65,6 +65,11 @@ class RespParser {
   // Bytes that the command under way surely still needs, as far as known (a hint for the read buffer's size).
   size_t BytesWanted(size_t input_bytes) const;
 
+  // The arguments of the command under way that have arrived, their bytes, and the number of the others.
+  size_t args_read() const { return partial_.size(); }
+  size_t bytes_read() const { return at_; }
+  size_t args_left() const { return static_cast<size_t>(words_left_); }
+
   // An arg whose length is known and whose end has not arrived. `at`: where its bytes begin in the next input.
   struct OpenArg {
     size_t at;

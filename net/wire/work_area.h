@@ -60,7 +60,7 @@ class WorkAreaPool {
     area->replies.Release(kept_bytes);
     area->batch.Clear();
     area->commands.clear();
-    if (area->batch.words.capacity() > kKeptWords) area->batch.words = {};
+    if (area->batch.words.capacity() > kKeptWords) area->batch.words.shrink_to_fit();
     if (area.get() == first_) {
       free_.push_back(std::move(area));
     } else if (free_.size() < kept_areas_) {

@@ -103,6 +103,13 @@ uint64_t RealAllocator::ResidentBytes() {
   return mallctlbymib == nullptr ? 0 : ReadAnonymousBytes();
 }
 
+const uint64_t* RealAllocator::AllocationCounter() {
+  static const JemallocControl control("thread.allocatedp");
+  uint64_t* counter = nullptr;
+  control.Call(static_cast<void*>(&counter), sizeof(counter), nullptr, 0);
+  return counter;
+}
+
 void RealAllocator::ReleaseFreedPages() {
   if (EventLoop* const loop = EventLoop::Current()) loop->fibers().FreeUnusedStacks();
   // A thread caches up to several megabytes of freed blocks, which keep their pages in use.

@@ -19,6 +19,7 @@ class RealAllocator : public env::Allocator {
   void AllocateBeside(const void* block) override;
   void Discard(void* begin, size_t bytes) override;
   uint64_t ResidentBytes() override;
+  const uint64_t* AllocationCounter() override;
   void ReleaseFreedPages() override;
   KernelMemory ReadKernelMemory() override;
   Limit ReadLimit() override;

@@ -5,6 +5,7 @@
 #include <utility>
 
 #include "absl/cleanup/cleanup.h"
+#include "absl/container/flat_hash_set.h"
 #include "engine/base/cover.h"
 #include "engine/base/work.h"
 #include "engine/command/access.h"
@@ -40,7 +41,7 @@ void ForEachColdEntry(const CommandSpec& spec, std::span<const std::string_view>
 class ColdFetch {
  public:
   explicit ColdFetch(ExecutorState& state) : state_(state), batch_(&state.tier->store()) {
-    if (state.budget.on())  // V9
+    if (state.budget.on() && state.options().maxmemory != 0)  // V9
       bytes_max_ = std::min({bytes_max_, state.budget.budget_bytes / 8, DataLimit(state) / 8});
   }
 
@@ -103,6 +104,22 @@ uint64_t ColdBytesOf(const CommandRef& command, DbIndex db, std::span<const uint
   uint64_t bytes = 0;
   ForEachColdEntry(*command.spec, command.Words(), db, partitions, state,
                    [&](const Entry& entry) { bytes += ReturnedBytesOf(entry); });
+  return bytes;
+}
+
+uint64_t ColdBytesOfGroup(const CommandRef& command, const Session& session,
+                          std::span<const uint32_t> partitions, ExecutorState& state) {
+  uint64_t bytes = 0;
+  absl::flat_hash_set<const Entry*> counted;
+  const auto add = [&](const Entry& entry) {
+    if (counted.insert(&entry).second) bytes += ReturnedBytesOf(entry);
+  };
+  ForEachCommandOf(
+      command, session, state.keyspaces[0]->database_count(),
+      [&](const CommandSpec& spec, std::span<const std::string_view> args, DbIndex db) {
+        if (!spec.Has(kReadonly)) ForEachColdEntry(spec, args, db, partitions, state, add);
+        return true;
+      });
   return bytes;
 }
 

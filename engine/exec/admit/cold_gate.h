@@ -18,6 +18,12 @@ namespace norn {
 uint64_t ColdBytesOf(const CommandRef& command, DbIndex db, std::span<const uint32_t> partitions,
                      ExecutorState& state);
 
+// Returns the memory of the cold values that a script's declared keys have, or that the writes and
+// scripts of EXEC's transaction name. A changed value stays in memory until its group ends. Requires
+// the locks of `partitions`.
+uint64_t ColdBytesOfGroup(const CommandRef& command, const Session& session,
+                          std::span<const uint32_t> partitions, ExecutorState& state);
+
 // Tells whether a command on one partition would wait in AwaitTier. Requires that partition's lock.
 bool WaitsForTier(const CommandRef& command, DbIndex db, ExecutorState& state);
 

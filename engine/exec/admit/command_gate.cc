@@ -91,6 +91,13 @@ bool IsCheaperToRun(const CommandRef& command, const Session& session, size_t co
 
 }  // namespace
 
+GateResult RefuseForMemory(PreparedCommand& prepared, std::string_view error, Session& session) {
+  // A pipelined transaction behind a refused WATCH would run without its condition.
+  if (prepared.ref.spec->Has(kWatches)) session.close_after_reply = true;
+  prepared.refusal = Refusal(std::string(error));
+  return GateResult::kRefused;
+}
+
 bool MayGoOn(const CommandRef& command) {
   if (!command.spec->Has(kInSteps)) return false;
   return command.spec->placement == Placement::kScan ||
@@ -251,6 +258,9 @@ GateResult CommandGate::Admit(PreparedCommand& prepared, size_t commands_behind,
                               const ReplySink& sink) {
   if (session.from_primary) return GateResult::kRun;
   if (!AwaitMemory(prepared.ref, commands_behind, session, sink)) return GateResult::kClosed;
+  const CommandSpec& spec = *prepared.ref.spec;
+  if (state_.budget.exhausted && MayKeepMemory(spec) && !IsQueued(spec, session))
+    return RefuseForMemory(prepared, OutOfMemoryText(state_), session);
   return AwaitHolds(prepared, session);
 }
 

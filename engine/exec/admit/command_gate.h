@@ -56,6 +56,9 @@ inline bool IsQueued(const CommandSpec& spec, const Session& session) {
 std::string_view AwaitLocks(LockSet& locks, const std::vector<uint32_t>& partitions, bool refusable,
                             Session& session);
 
+// Sets `error` as the command's refusal, and returns kRefused.
+GateResult RefuseForMemory(PreparedCommand& prepared, std::string_view error, Session& session);
+
 class CommandGate {
  public:
   // `state` is the current thread's, and outlives the gate.
@@ -71,14 +74,15 @@ class CommandGate {
 
   // Returns false if Admit would return kRun without parking.
   bool MayWait(const CommandRef& command, const Session& session) const {
-    return !session.from_primary && (state_.PauseInForce().mode != PauseMode::kNone ||
-                                     state_.budget.writes_wait || FindHold(command, session));
-  }
-  // The same for a command of a wave. The wave checks the lease itself, by a clock that it reads
-  // anyway.
-  bool MayWaitInWave(const CommandRef& command, const Session& session) const {
     return !session.from_primary &&
            (state_.PauseInForce().mode != PauseMode::kNone || state_.budget.writes_wait ||
+            state_.budget.exhausted || FindHold(command, session));
+  }
+  // The same for a command of a wave, apart from memory (BudgetView::plain_request_bytes). The wave
+  // checks the lease itself, by a clock that it reads anyway.
+  bool MayWaitInWave(const CommandRef& command, const Session& session) const {
+    return !session.from_primary &&
+           (state_.PauseInForce().mode != PauseMode::kNone ||
             (command.has_slot() && IsHeldApartFromLease(command, session)));
   }
   // Parks while the command may not run. Requires that the command is not refused, and that no lock

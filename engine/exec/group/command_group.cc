@@ -7,6 +7,8 @@
 #include "engine/command/access.h"
 #include "engine/exec/admit/routing.h"
 #include "engine/exec/group/script_run.h"
+#include "engine/exec/memory/admission.h"
+#include "engine/exec/memory/memory_budget.h"
 #include "engine/exec/memory/room.h"
 #include "engine/pubsub/tracking_word.h"
 
@@ -20,19 +22,24 @@ CommandGroup::CommandGroup(ExecutorState& state, Runner& runner, LockSet& locks,
       partitions_(partitions),
       session_(session),
       client_(TrackedId(session)),
-      spares_(EvictsForGrowth(state) && !session.from_primary) {}
+      spares_(EvictsForGrowth(state) && !session.from_primary),
+      planned_bytes_(runner.permit().bytes()),
+      next_step_bytes_(kSmallRequestBytes.value()) {
+  runner.grown_bytes_ = 0;
+}
 
 void CommandGroup::Begin() {
   options().locked = partitions_;
   options().effects = &effects_;
   options().spared = spares_ ? &spared_ : nullptr;
+  options().has_written = wrote_;
   runner_.BeginGroup();
   effects_.BeginGroup();
 }
 
 bool CommandGroup::MakeRoom(bool for_any_partition) {
   if (has_room_) return *has_room_;
-  if (state_.options().maxmemory == 0) return has_room_.emplace(true);
+  if (state_.options().maxmemory == 0) return has_room_.emplace(runner_.HasRoom({}));
   if (partitions_.empty()) return runner_.HasRoom({});
   // Memory that was granted in advance to the held partitions says nothing about the others.
   if ((for_any_partition || locks_.may_grow()) && partitions_.size() < state_.shard_count)
@@ -59,6 +66,79 @@ void CommandGroup::SpareKeysOf(const CommandRef& command) {
     return spared_.Add(command.first_key_hash);
   for (const KeyPosition& position : FindKeysForAccess(spec, command.Words()))
     spared_.Add(state_.view().MakeKey(command.words[position.word]).hash);
+}
+
+bool CommandGroup::TakeForColdValues(uint64_t bytes) {
+  CHECK(!options().has_written);
+  if (!state_.budget.on() || session_.from_primary || bytes <= kSmallRequestBytes.value())
+    return true;
+  if (!AwaitPermit(planned_bytes_ + bytes)) return false;
+  planned_bytes_ += bytes;
+  return true;
+}
+
+bool CommandGroup::TakeForStep(const CommandRef& command) {
+  // A group that takes at most this much more than it has planned is never stopped half way.
+  constexpr uint64_t kUnplannedBytesMax = uint64_t{6} << 20;
+  FollowAllocations(state_);
+  uint64_t command_bytes = 0;  // a transaction has planned for its own commands
+  if (options().in_script) {
+    command_bytes = RequestCost(state_, command.request_bytes, command.word_count);
+    if (state_.effect_sink != nullptr) queued_bytes_ += kQueuedArgBytes * (command.word_count + 2);
+  }
+  const uint64_t effect_bytes = effects_.bytes() + aside_.bytes();
+  const uint64_t allocated = runner_.grown_bytes_ + effect_bytes;
+  if (allocated + queued_bytes_ + command_bytes < next_step_bytes_) return true;
+  // The effects are copied once the group has ended. A replica with the same limit needs the most
+  // copies, and a load of the AOF one less.
+  const uint64_t copies = kCopiesOfEffects - (state_.condition.replicas != 0 ? 1 : 2);
+  const uint64_t step_bytes = kSmallRequestBytes.value();
+  const uint64_t later = copies * (effect_bytes + step_bytes) + queued_bytes_ + command_bytes;
+  const uint64_t bytes = std::max(later, SaturatingSub(planned_bytes_, allocated));
+  const uint64_t unplanned = SaturatingSub(allocated + later, planned_bytes_ + planned_bytes_ / 4);
+  if (unplanned == 0 || !AwaitPermit(bytes)) {
+    const uint64_t unplanned_max =
+        options().has_written ? std::min(kUnplannedBytesMax, state_.budget.budget_bytes / 4) : 0;
+    if (unplanned > unplanned_max) return false;
+    runner_.permit().Force(bytes);
+  }
+  next_step_bytes_ = allocated + queued_bytes_ + step_bytes;
+  return true;
+}
+
+// The group keeps its locks, so all its waits together are short.
+bool CommandGroup::AwaitPermit(uint64_t bytes) {
+  constexpr Duration kWaitMax = Duration::Seconds(2);
+  constexpr Duration kPoll = Duration::Millis(1);
+  MemoryPermit& permit = runner_.permit();
+  env::Clock& clock = state_.env.clock();
+  while (!permit.Restate(bytes, Ceiling::kMax)) {
+    if (waited_ >= kWaitMax || !FitsAtRest(state_, bytes)) {
+      MakeRoomFor(SaturatingSub(bytes, permit.bytes()));
+      return permit.Restate(bytes, Ceiling::kMax);
+    }
+    const Instant began = clock.Now();
+    runner_.Settle();
+    AwaitJournal(state_, session_);
+    Wait("memory", session_, [&] { state_.env.executor().Park(clock.Now() + kPoll); });
+    CountMemoryWait(state_, began);
+    waited_ = waited_ + (clock.Now() - began);
+    runner_.ServeVisits(partitions_);
+    runner_.RestartClock();
+  }
+  return true;
+}
+
+void CommandGroup::MakeRoomFor(uint64_t bytes) {
+  // Before the first write only moves to tier-dir are allowed: the group may still be refused whole.
+  if (!spares_ || (!options().has_written && state_.tier == nullptr)) return;
+  env::Executor& executor = state_.env.executor();
+  const uint64_t before = state_.memory->NodeBytes(executor);
+  const uint64_t allowed =
+      options().has_written ? std::min(before + evicted_bytes_, DataLimit(state_)) / 5 * 2 : 0;
+  runner_.MakeRoomFor(
+      {.bytes = bytes, .evicted_bytes_max = SaturatingSub(allowed, evicted_bytes_)});
+  evicted_bytes_ += SaturatingSub(before, state_.memory->NodeBytes(executor));
 }
 
 void CommandGroup::PassOnDeletions() {
@@ -105,8 +185,11 @@ void CommandGroup::Run(CommandRef command, ReplyWriter& reply) {
   CHECK(options().effects != nullptr);  // the group has begun
   if (command.spec->placement == Placement::kScript) return RunScript(command, reply);
   RouteToOnePartition(command, state_.view());
-  if (!command.spec->Has(kTakesTokens)) return runner_.Run(command, session_, reply);
-  Aside([&] { runner_.Run(command, session_, reply); });
+  if (command.spec->Has(kTakesTokens)) return Aside([&] { runner_.Run(command, session_, reply); });
+  const bool writes = command.spec->Has(kWrite);
+  if (writes && !TakeFor(command)) return runner_.Refuse(command.spec, kNoRoomInProcess, reply);
+  runner_.Run(command, session_, reply);
+  options().has_written |= writes;
 }
 
 void CommandGroup::RunScript(const CommandRef& command, ReplyWriter& reply) {
@@ -152,10 +235,10 @@ void CommandGroup::End() {
   options().effects = nullptr;
   options().spared = nullptr;
   options().locked = {};
+  options().has_written = false;
   wrote_ |= !effects_.empty();
   if (!effects_.empty()) state_.effects.TakeFrom(effects_);
   runner_.EndGroup(partitions_, client_);
-  reservation_.ReleaseAfterJournal();
 }
 
 }  // namespace norn

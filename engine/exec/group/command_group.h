@@ -11,7 +11,6 @@
 
 #include "absl/functional/function_ref.h"
 #include "engine/exec/admit/command_ref.h"
-#include "engine/exec/memory/effect_reservation.h"
 #include "engine/exec/partition/executor_state.h"
 #include "engine/exec/partition/lock_set.h"
 #include "engine/exec/run/runner.h"
@@ -55,13 +54,19 @@ class CommandGroup {
   void Spare(uint64_t key_hash) {
     if (spares_) spared_.Add(key_hash);
   }
-  // Evicts for a large amount of memory, between two commands. Returns whether there is room now.
-  // May yield.
-  bool MakeRoomFor(const Growth& growth) { return spares_ && runner_.MakeRoomFor(growth); }
-  // The memory that the effects of the group's scripts will need. End releases it.
-  EffectReservation& reservation() { return reservation_; }
-  // Raises the reservation to the effects so far. Returns as EffectReservation::GrowTo.
-  bool ReserveEffects() { return reservation_.GrowTo(effects_.bytes() + aside_.bytes()); }
+  // The next three ask for the group's memory, between two commands. If the process has no room they
+  // wait for others, and a cache then evicts up to 40% of its data for the whole group. They park.
+  //
+  // Asks for `bytes` of cold values that the group will change. Requires that it has not written.
+  [[nodiscard]] bool TakeForColdValues(uint64_t bytes);
+  // Asks for the copies of the effects so far, and for `command`, which writes or publishes.
+  [[nodiscard]] bool TakeFor(const CommandRef& command) {
+    return !state_.budget.on() || session_.from_primary || TakeForStep(command);
+  }
+  // Makes room for `bytes` that a script which has written may soon allocate.
+  void MakeRoomFor(uint64_t bytes);
+  // Returns the bytes of the group's permit.
+  uint64_t permit_bytes() { return runner_.permit().bytes(); }
   // Propagates the deletions of keys that expired or were evicted before Begin, which may never be
   // called.
   void PassOnDeletions();
@@ -82,6 +87,9 @@ class CommandGroup {
 
  private:
   void SpareKeysOf(const CommandRef& command);
+  bool TakeForStep(const CommandRef& command);
+  // Restates the permit to `bytes`. Parks while other work holds the room, for a limited time.
+  bool AwaitPermit(uint64_t bytes);
   void RunScript(const CommandRef& command, ReplyWriter& reply);
   // Moves the effects that go only to the AOF or only to the replicas into effects_.
   void TakeAside();
@@ -99,7 +107,11 @@ class CommandGroup {
   EffectLog aside_;    // the effects since SetPropagation has left out an audience
   const bool spares_;  // the node may evict while the group runs
   SparedKeys spared_;
-  EffectReservation reservation_{state_};
+  uint64_t planned_bytes_;     // that the group was granted before its first write
+  uint64_t queued_bytes_ = 0;  // that a replica's queue needs for the commands of scripts
+  uint64_t next_step_bytes_;   // the growth at which TakeFor asks again
+  uint64_t evicted_bytes_ = 0;
+  Duration waited_;
   std::optional<bool> has_room_;
   bool wrote_ = false;
   bool to_log_ = true;

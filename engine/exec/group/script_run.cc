@@ -11,10 +11,10 @@
 #include "engine/base/number.h"
 #include "engine/base/status.h"
 #include "engine/command/access.h"
-#include "engine/command/command_budget.h"
 #include "engine/command/errors.h"
 #include "engine/command/status_control.h"
 #include "engine/exec/admit/access_gate.h"
+#include "engine/exec/admit/cold_gate.h"
 #include "engine/exec/admit/gates.h"
 #include "engine/exec/admit/redirect.h"
 #include "engine/exec/admit/routing.h"
@@ -26,6 +26,7 @@
 #include "engine/exec/partition/script_keys.h"
 #include "engine/families/linked_keys.h"
 #include "engine/families/reach.h"
+#include "engine/families/scripting/compile_cost.h"
 #include "engine/families/scripting/script_errors.h"
 #include "engine/fiber/spawn.h"
 
@@ -121,6 +122,16 @@ std::optional<size_t> ReadKeyCount(const CommandRef& command, Runner& runner, Re
 
 bool NamesScriptBySha(const CommandSpec& spec) { return spec.Has(kNamesScript); }
 
+// Tells whether there is room to compile and cache the text of an EVAL. The cache limits the number of
+// its scripts, and so the memory of short ones.
+bool MayCompile(std::string_view text, ExecutorState& state) {
+  constexpr size_t kShortScriptBytes = 4096;
+  if (text.size() <= kShortScriptBytes || state.scripts->FindByText(text) != nullptr) return true;
+  RequestMemory memory(state);
+  memory.terms().is_capped = false;
+  return DataMayGrow(state, text.size()) && memory.Take(BytesToCompile(text));
+}
+
 // Returns the error for a script whose declared flags do not let it run now. Empty: it may run.
 std::string RefusalByFlags(const CommandSpec& spec, const ScriptFlags& flags,
                            const Session& session, const ExecutorState& state) {
@@ -161,8 +172,7 @@ std::optional<ScriptCall> ScriptCall::Resolve(const CommandRef& command, Session
   if (!key_count) return std::nullopt;
   call.key_count_ = *key_count;
   if (!spec.Has(kCallsFunction)) {
-    if (!NamesScriptBySha(spec) && !session.from_primary &&
-        !MayCacheScript(state, command.words[1])) {
+    if (!session.from_primary && !MayCompile(command.words[1], state)) {
       runner.Refuse(&spec, kNoRoomInProcess, reply);
       return std::nullopt;
     }
@@ -263,6 +273,9 @@ class ScriptRun final : public ScriptHost, public ScriptProgress, private ReplyP
         refusable_(alone && !session.from_primary),
         began_with_paused_slots_(state.slot_rules && !state.routes.held.empty()),
         memory_(state) {
+    memory_.terms() = {.is_exact = true,
+                       .has_written = group.options().has_written,
+                       .has_turn = call.turn_ != nullptr && call.turn_->held()};
     if (!session.from_primary) {
       reply_limit_.bytes_max = RequestBytesMax(state.options());
       reply_.set_limit(&reply_limit_);
@@ -336,9 +349,8 @@ class ScriptRun final : public ScriptHost, public ScriptProgress, private ReplyP
   // Takes the command's locks, and makes the checks that need them. If it cannot get the locks,
   // throws NeedsScriptLock, or returns an error if the script has written. Parks.
   std::string RefusalByLocks(CommandRef& command);
-  bool FitsBudget(const CommandRef& command);
-  bool AwaitRoom(uint64_t more_bytes);  // as EffectReservation::AwaitRoom
-  void MakeRoomForHeap();
+  // Asks for the memory of a command that writes or publishes. Requires its locks. Parks.
+  bool TakeFor(const CommandRef& command);
   std::string RefusalByMemory(const CommandSpec& spec);
   std::string RefusalByPausedSlot(const CommandRef& command) const;
   // These two take the locks that the script may take, and return whether all are held. They park,
@@ -366,9 +378,7 @@ class ScriptRun final : public ScriptHost, public ScriptProgress, private ReplyP
   bool refusable_;             // it may still end with BUSY
   const bool began_with_paused_slots_;
   bool busy_ = false;
-  uint64_t writes_ = 0;
-  uint64_t written_bytes_ = 0;
-  uint64_t next_heap_check_bytes_ = 0;
+  uint64_t next_heap_check_bytes_ = uint64_t{1} << 20;
   Instant paused_at_;
   ScriptSlots slots_;
   RequestMemory memory_;
@@ -446,17 +456,21 @@ std::string_view ScriptRun::Call(std::span<const std::string_view> args, Resp re
     AwaitedValue awaited = FindHeldValue(command, session_.db, group_.partitions(), state_);
     if (awaited) throw ChangesCopiedValue{std::move(awaited)};
   }
+  group_.Spare(command);
+  const uint64_t permit_bytes = group_.permit_bytes();
+  if (changes && !TakeFor(command)) {
+    ++state_.stats.requests_rejected_memory;
+    runner_.Refuse(command.spec, kNoRoomInProcess, reply);
+    return Reply();
+  }
   if (changes) refusable_ = false;
   wrote |= command.spec->Has(kWrite);
-  if (command.spec->Has(kWrite)) {
-    ++writes_;
-    written_bytes_ += command.request_bytes;
-  }
-  if (wrote) memory_.Insist();
-  group_.Spare(command);
+  memory_.terms().has_written |= wrote;
   runner_.Run(command, session_, reply);
-  // The script is now overdue, so that Interrupt decides whether it must wait for memory.
-  if (group_.ReserveEffects() && state_.budget.tight) paused_at_ = runner_.instant() - kTurn;
+  group_.options().has_written |= wrote;
+  // The script is now overdue, so that Interrupt decides whether it must wait for its turn.
+  if (group_.permit_bytes() > permit_bytes && state_.budget.tight)
+    paused_at_ = runner_.instant() - kTurn;
   if (__builtin_expect(reply_limit_.exceeded || reply_limit_.bytes_max == 0, 0)) RefuseReply(resp);
   return Reply();
 }
@@ -482,53 +496,19 @@ std::string ScriptRun::Refusal(const CommandRef& command) {
   if (call_.read_only_ && (spec.flags & (kWrite | kMayReplicate)) != 0) {
     return "ERR Write commands are not allowed from read-only scripts.";
   }
-  if (spec.Has(kDenyOom) && !session_.from_primary && !FitsBudget(command)) {
-    return std::string(kNoRoomInProcess);
-  }
   if (wrote || !spec.Has(kWrite)) return {};  // R5
   const NodeCondition& condition = runner_.began_in();
   return condition.usual() ? std::string() : ConditionText(spec, session_, condition);
 }
 
-// A script that has written is stopped half way only if it is large, the process is in danger, and
-// neither waiting nor eviction makes room.
-bool ScriptRun::FitsBudget(const CommandRef& command) {
-  constexpr uint64_t kSmallScriptWrites = 1000;
-  constexpr uint64_t kSmallScriptBytes = uint64_t{1} << 20;
-  if (wrote && writes_ <= kSmallScriptWrites && written_bytes_ <= kSmallScriptBytes) return true;
-  // In a transaction, the effects of earlier commands count too.
-  const bool has_begun = wrote || group_.reservation().shared_bytes() != 0;
-  const uint64_t effect_bytes = has_begun ? group_.reservation().CopyBytes() : 0;
-  if (ScriptMayGrow(state_) && (effect_bytes == 0 || BudgetAllowsGrowth(state_, effect_bytes)))
-    return true;
-  if (!has_begun) return false;
-  if (AwaitRoom(command.request_bytes)) return true;
-  const uint64_t bytes = group_.reservation().CopyBytes() + command.request_bytes;
-  // The larger amount saves evictions and defragmentation passes for the next writes.
-  group_.Spare(command);
-  return group_.MakeRoomFor({.bytes = bytes + bytes / 4 + state_.budget.budget_bytes / 4}) ||
-         group_.MakeRoomFor({.bytes = bytes});
-}
-
-bool ScriptRun::AwaitRoom(uint64_t more_bytes) {
-  return group_.reservation().AwaitRoom(more_bytes, session_, [this] {
-    runner_.ServeVisits(group_.partitions());
-    group_.AfterYield(/*advances_time=*/busy_);
-  });
-}
-
-// A cache evicts so that a large heap can double. Before its first write, a script gets no more than
-// the memory between maxmemory and the limit, so that an endless loop does not empty the cache.
-void ScriptRun::MakeRoomForHeap() {
-  const uint64_t used = memory_.used();
-  const uint64_t budget = state_.budget.budget_bytes;
-  // Without any eviction, a script may take half of the budget, and all of it once it has written.
-  const uint64_t granted = wrote ? budget : budget / 2;
-  if (used < std::max(granted / 2, next_heap_check_bytes_) || call_.read_only_) return;
-  next_heap_check_bytes_ = used + used / 4;
-  if (!wrote && used > budget) return;
-  // RequestMemory leaves 2% of maxmemory free.
-  group_.MakeRoomFor({.bytes = used + used / 2 + state_.options().maxmemory / 32});
+bool ScriptRun::TakeFor(const CommandRef& command) {
+  if (state_.budget.tight) memory_.NoteAllocated();
+  if (state_.tier != nullptr && command.spec->Has(kWrite) && !group_.options().has_written &&
+      call_.turn_ != nullptr &&  // EXEC has asked for the scripts of its transaction
+      !group_.TakeForColdValues(
+          ColdBytesOfGroup(call_.command_, session_, group_.partitions(), state_)))
+    return false;
+  return group_.TakeFor(command);
 }
 
 std::string ScriptRun::RefusalByMemory(const CommandSpec& spec) {
@@ -536,7 +516,14 @@ std::string ScriptRun::RefusalByMemory(const CommandSpec& spec) {
   if (wrote || call_.read_only_ || session_.from_primary || spec.placement == Placement::kHome)
     return {};
   // Eviction also precedes a read, because the script may rely on the result.
-  if (group_.MakeRoom() || !spec.Has(kDenyOom) || allows_oom) return {};
+  const bool has_room = group_.MakeRoom();
+  // Any write lets the script add data afterwards. That must end before the process is full.
+  const bool is_beyond_limit =
+      state_.budget.pressure != MemoryPressure::kNone && !group_.options().has_written;
+  const bool is_refused =
+      (spec.Has(kDenyOom) && !allows_oom) || (is_beyond_limit && spec.Has(kWrite));
+  const bool is_local_write = state_.condition.replica && spec.Has(kDenyOom);
+  if ((has_room || !is_refused) && (!is_local_write || DataMayGrow(state_, 1))) return {};
   return std::string(OutOfMemoryText(state_));
 }
 
@@ -649,10 +636,11 @@ ScriptHost::Verdict ScriptRun::Interrupt() {
   state_.env.executor().Yield();
   if (state_.budget.tight) {
     AwaitMemoryTurn();
-    group_.reservation().SetSuspended(false);
-    // FitsBudget lets a small script finish, so only this wait bounds the effects of many of them.
-    if (group_.reservation().shared_bytes() != 0 && !from_primary) AwaitRoom(0);
-    MakeRoomForHeap();
+    // The interpreter's allocator cannot evict, so a cache makes room ahead of it.
+    if (wrote && memory_.used() >= next_heap_check_bytes_) {
+      next_heap_check_bytes_ = memory_.used() + memory_.used() / 4;
+      group_.MakeRoomFor(memory_.used());
+    }
   }
   state_.PassEventStop(session_);
   // Valkey: TIME stands still in a script until it is busy.
@@ -679,21 +667,20 @@ void ScriptRun::AwaitMemoryTurn() {
   constexpr uint64_t kLargeRunBytes = uint64_t{256} * 1024;
   constexpr Duration kStallMax = Duration::Seconds(5);
   constexpr Duration kWaitMax = Duration::Seconds(30);
-  const uint64_t own_bytes = memory_.used() + group_.reservation().shared_bytes();
-  const bool is_large = own_bytes >= kLargeRunBytes || group_.reservation().shared_bytes() != 0;
+  const uint64_t own_bytes = memory_.used() + group_.permit_bytes();
+  const bool is_large = own_bytes >= kLargeRunBytes || group_.permit_bytes() != 0;
   if (call_.turn_ == nullptr || may_begin_again_ || !is_large) return;
   env::Executor& executor = state_.env.executor();
   uint64_t others_before = 0;
   Instant progress_at;
   while (!killed && !busy_ && takes_turns_) {
-    const uint64_t effects = state_.memory->buffers().effects.Load(executor);
+    const uint64_t effects = state_.memory->permits().Load(executor);
     const uint64_t others =
         SaturatingSub(state_.memory->requests().Load(executor) + effects, own_bytes);
     if (others < state_.budget.budget_bytes / 8 || !RequestsTakeTurns(state_, effects)) return;
     if (call_.turn_->TryForReply(state_)) return;
     const Instant now = state_.env.clock().Now();
     if (std::exchange(others_before, others) != others) progress_at = now;
-    group_.reservation().SetSuspended(true);
     Wait("memory_turn", session_, [&] { executor.Park(now + kTurn); });
     runner_.ServeVisits(group_.partitions());
     waited_for_turn_ = waited_for_turn_ + (state_.env.clock().Now() - now);

@@ -13,6 +13,7 @@
 #include "engine/command/latency_bucket.h"
 #include "engine/command/table.h"
 #include "engine/exec/admit/access_gate.h"
+#include "engine/exec/admit/cold_gate.h"
 #include "engine/exec/admit/gates.h"
 #include "engine/exec/admit/redirect.h"
 #include "engine/exec/admit/routing.h"
@@ -48,7 +49,9 @@ Db& DbOf(const WatchedKey& watched, ExecutorState& state) {
 // Requires the locks of all watched keys.
 void Unwatch(Session& session, ExecutorState& state) {
   for (const WatchedKey& watched : session.watched) DbOf(watched, state).Unwatch(KeyOf(watched));
+  constexpr size_t kKeptWatchesMax = 64;
   session.watched.clear();
+  if (session.watched.capacity() > kKeptWatchesMax) session.watched.shrink_to_fit();
   session.watched_bytes = 0;
   session.watched_by_hash.reset();
 }
@@ -66,7 +69,9 @@ bool IsWatched(const Session& session, const Key& key) {
 void AddWatched(Session& session, const Key& key, uint64_t version) {
   constexpr size_t kUnindexedMax = 16;
   session.watched.push_back({session.db, std::string(key.bytes), key.hash, key.slot, version});
-  session.watched_bytes += sizeof(WatchedKey) + key.bytes.size();
+  // The key also has a row in the session's index, and one with its name in the database's table.
+  constexpr size_t kWatchedKeyBytes = 256;
+  session.watched_bytes += kWatchedKeyBytes + 2 * key.bytes.size();
   if (session.watched.size() <= kUnindexedMax) return;
   auto& index = session.watched_by_hash;
   if (index == nullptr) index = std::make_shared<std::multimap<uint64_t, size_t>>();
@@ -187,7 +192,7 @@ bool FitsMemory(const std::vector<QueuedWords>& queue, CommandGroup& group, cons
   }
   if (neediest == nullptr) return true;
   const bool is_local_write = state.condition.replica && !session.from_primary;
-  if (is_local_write && neediest->Has(kDenyOom) && !BudgetAllowsGrowth(state, 1)) return false;
+  if (is_local_write && neediest->Has(kDenyOom) && !DataMayGrow(state, 1)) return false;
   return runner.FitsMemory(*neediest, group.partitions());
 }
 
@@ -318,6 +323,8 @@ void ExecLocked(const CommandRef& command, std::span<const ExecCondition> condit
   group.Spare(command);
   for (const WatchedKey& watched : session.watched) group.Spare(watched.hash);
   for (const QueuedWords& queued : queue) group.Spare(queued.Ref());
+  const uint64_t cold_bytes =
+      state.tier == nullptr ? 0 : ColdBytesOfGroup(command, session, group.partitions(), state);
   const std::vector<QueuedCommand> words_owner = std::move(session.transaction.queue);
   Unwatch(session, state);
   CloseTransaction(session);
@@ -338,6 +345,11 @@ void ExecLocked(const CommandRef& command, std::span<const ExecCondition> condit
   }
   if (hold) {
     group.Begin();
+    if (!group.TakeForColdValues(cold_bytes)) {
+      group.End();
+      return runner.Refuse(command.spec, fmt::format("{}{}", kExecAbortedBecause, kNoRoomInProcess),
+                           reply);
+    }
     session.executing = true;
     RunQueue(queue, group, session, reply);
     session.executing = false;
@@ -412,6 +424,7 @@ void QueueCommand(const CommandRef& command, Session& session, ReplyWriter& repl
     queued.words.reserve(command.word_count);
     for (const std::string_view word : command.Words()) queued.words.emplace_back(word);
     transaction.queued_bytes += queued.bytes;
+    transaction.queued_args += command.word_count + 2;
     transaction.queue.push_back(std::move(queued));
   }
   reply.Simple("QUEUED");
@@ -422,7 +435,7 @@ void BreakTransaction(Session& session) {
   if (!transaction.open) return;
   transaction.broken = true;
   transaction.queue.clear();
-  transaction.queued_bytes = 0;
+  transaction.queued_bytes = transaction.queued_args = 0;
 }
 
 void RefuseCommand(PreparedCommand& prepared, Session& session, ExecutorState& state,

@@ -521,10 +521,10 @@ absl::Status IndexService::AwaitRebuild(const search::CatalogEntry& entry, size_
 // indexed even beyond maxmemory, as long as the process has room.
 bool IndexService::IsOutOfMemory(bool is_load) {
   const config::Options& options = first_.options();
-  if (options.maxmemory == 0) return false;
+  if (config::DataCapacity(options) == 0) return false;
   const uint64_t bytes = first_.memory->NodeBytes(executor_);
   const bool follows = is_load || (first_.condition.replica && options.replica_ignore_maxmemory);
-  if (!follows && bytes > DataLimit(first_)) return true;
+  if (!follows && options.maxmemory != 0 && bytes > DataLimit(first_)) return true;
   if (bytes > BackfillBytesMax(options)) return true;
   const config::ProcessThresholds thresholds = config::ThresholdsOf(options);
   return MeasureProcess(first_) > (is_load ? thresholds.max_bytes : thresholds.high_bytes);

@@ -1,6 +1,7 @@
 #include "engine/exec/memory/admission.h"
 
 #include <algorithm>
+#include <span>
 #include <utility>
 
 #include "absl/cleanup/cleanup.h"
@@ -85,15 +86,14 @@ bool HasRoomForReply(const BudgetView& view) {
   return view.free_bytes >= view.budget_bytes / 16 || view.client_bytes <= view.allowance_bytes / 2;
 }
 
-// Returns true if there is room for the copies of the requests that were already admitted. They may
-// all arrive at once, and each is copied into a value and an effect. A request that is far shorter
-// than they are does not wait for them.
-bool HasRoomForCopies(ExecutorState& state, MemoryTurn::Input input) {
-  constexpr uint64_t kCopies = 3;
+// Returns true if a request could still get its permit after the input of all admitted requests has
+// arrived. A request that is far shorter than those does not wait for them.
+bool LeavesRoomToRun(const BudgetView& view, MemoryTurn::Input input) {
   constexpr uint64_t kFarShorterPart = 32;
-  const uint64_t bytes = std::min(state.memory->buffers().running_input.Load(state.env.executor()),
-                                  (input.own_bytes + input.more_bytes) * kFarShorterPart);
-  return kCopies * bytes <= state.budget.free_bytes + state.budget.budget_bytes / 8;
+  const uint64_t others = std::min(SaturatingSub(view.client_bytes, input.own_bytes),
+                                   input.more_bytes * kFarShorterPart);
+  return input.cost_bytes == 0 || others < view.budget_bytes / 16 ||
+         others + input.more_bytes + input.cost_bytes <= view.free_bytes + view.budget_bytes / 8;
 }
 
 bool RequestsHoldMuch(ExecutorState& state, uint64_t effect_bytes = 0) {
@@ -112,6 +112,16 @@ void DelayDeletion(ExecutorState& state, Session& session) {
 }  // namespace
 
 bool OnlyDeletes(const CommandSpec& spec) { return spec.Has(kOnlyDeletes) || spec.Has(kWholeDbs); }
+
+bool MayKeepMemory(const CommandSpec& spec) {
+  if ((spec.flags & (kDenyOom | kWatches | kHearsPatterns)) != 0) return true;
+  if (spec.placement == Placement::kChannels) return true;
+  const auto deletes = [](const KeySpec& keys) {
+    return (keys.flags & (kKeyDelete | kKeyRm)) != 0;
+  };
+  return spec.Has(kWrite) && spec.key_spec_count != 0 && !OnlyDeletes(spec) &&
+         std::ranges::none_of(std::span(spec.key_specs, spec.key_spec_count), deletes);
+}
 
 void CountMemoryWait(ExecutorState& state, Instant began) {
   ++state.stats.memory_budget_waits;
@@ -143,10 +153,11 @@ void AwaitWriteRoom(ExecutorState& state, Session& session, const CommandSpec& s
   if (OnlyDeletes(spec) && batch_size < kOperatorBatchMax) return DelayDeletion(state, session);
   const BudgetView& view = state.budget;
   const bool writes = (flags & (kWrite | kMayReplicate)) != 0;
-  const bool grows = (flags & (kDenyOom | kMayReplicate)) != 0;
+  const bool grows = (flags & (kDenyOom | kMayReplicate)) != 0 || MayKeepMemory(spec);
   const bool reads = (flags & kReadonly) != 0;
   const auto may_run = [&](Duration /*waited*/) {
-    if (writes) return !view.drain_is_behind && !(grows && view.awaits_relief);
+    if (grows && view.awaits_relief) return false;
+    if (writes) return !view.drain_is_behind;
     // A read waits only while unsent replies fill the process.
     return !reads || !view.awaits_relief || view.client_bytes <= view.allowance_bytes;
   };
@@ -161,6 +172,25 @@ void AwaitWriteRoom(ExecutorState& state, Session& session, const CommandSpec& s
   };
   WaitForTurn("memory", state, session,
               writes ? state.memory_queues.writes : state.memory_queues.reads, may_run, gives_up);
+}
+
+bool AwaitPermit(ExecutorState& state, Session& session, MemoryPermit& permit, uint64_t bytes,
+                 uint64_t input_bytes, IsGone is_gone) {
+  const auto ask = [&] {
+    const uint64_t open_bytes = state.memory->permits().Load(state.env.executor());
+    const bool is_alone = open_bytes <= state.budget.budget_bytes / 16;
+    return permit.Restate(bytes, is_alone ? Ceiling::kMax : Ceiling::kHigh);
+  };
+  bool is_granted = ask();
+  if (is_granted) return true;
+  NORN_COVER("budget_admits_in_turn");
+  const auto may_go = [&](Duration waited) {
+    is_granted = ask();
+    return is_granted || !FitsAtRest(state, bytes + input_bytes) ||
+           (waited >= kWriteWaitMax && IsOutOfPatience(state, waited));
+  };
+  WaitForTurn("memory_input", state, session, state.memory_queues.permits, may_go, is_gone);
+  return is_granted || !state.budget.on();
 }
 
 void PacePublisher(ExecutorState& state, Session& session) {
@@ -263,7 +293,7 @@ void MemoryTurn::AwaitForInput(ExecutorState& state, Session& session, Input inp
                                IsGone is_gone) {
   MemoryQueue& queue = state.memory_queues.input;
   const auto needs_no_turn = [&] {
-    return FitsWithoutTurn(state, input.more_bytes) && HasRoomForCopies(state, input);
+    return FitsWithoutTurn(state, input.more_bytes) && LeavesRoomToRun(state.budget, input);
   };
   if (held() ? TryTake(state, kInputLease) : queue.empty() && needs_no_turn()) return;
   NORN_COVER("budget_admits_in_turn");
@@ -276,7 +306,7 @@ void MemoryTurn::AwaitForInput(ExecutorState& state, Session& session, Input inp
     const bool is_covered = others <= std::max(view.allowance_bytes, view.budget_bytes / 2);
     const bool fits = others <= view.allowance_bytes / 2 ||
                       (is_covered && input.more_bytes < view.free_bytes + view.budget_bytes / 8);
-    const bool has_room = HasRoomForCopies(state, input);
+    const bool has_room = LeavesRoomToRun(view, input);
     if (view.writes_wait && !has_room && waited < kWaitMaxInDanger) return false;
     return ((fits && has_room && !view.writes_wait) || IsOutOfPatience(state, waited)) &&
            TryTake(state, kInputLease);
@@ -290,7 +320,8 @@ void MemoryTurn::AwaitForRequest(ExecutorState& state, Session& session, IsGone 
   // Otherwise a request that runs for minutes would delay each waiter in turn.
   const Instant deadline = state.env.clock().Now() + kTurnPatience;
   const auto may_go = [&](Duration /*waited*/) {
-    const bool is_due = !RequestsHoldMuch(state) || state.env.clock().Now() >= deadline;
+    const bool has_room = !RequestsHoldMuch(state) && !state.budget.awaits_relief;
+    const bool is_due = has_room || state.env.clock().Now() >= deadline;
     return is_due && TryTake(state, kRequestLease);
   };
   WaitForTurn("memory_turn", state, session, state.memory_queues.requests, may_go, is_gone);

@@ -6,7 +6,7 @@
 // the node's MemoryTurn ("the turn").
 //
 //   A1  A waiter holds no partition lock, so the work that frees memory can run. Only a running
-//       script waits with its locks, for a limited time (script_run.cc, effect_reservation.h).
+//       script waits with its locks, for a limited time (../group).
 //   A2  Every wait ends: a write has a deadline, and the turn is a lease that expires unless its
 //       holder makes progress.
 //
@@ -17,6 +17,7 @@
 
 #include "absl/functional/function_ref.h"
 #include "engine/base/time.h"
+#include "engine/exec/memory/request_memory.h"
 #include "engine/exec/partition/executor_state.h"
 
 namespace norn {
@@ -32,6 +33,9 @@ inline constexpr uint64_t kWaiterBytes = uint64_t{32} * 1024;
 // Returns true for the commands with which an operator frees memory, such as DEL and FLUSHALL.
 bool OnlyDeletes(const CommandSpec& spec);
 
+// Returns true for a command that may keep memory: a write that deletes nothing, a subscription, WATCH.
+bool MayKeepMemory(const CommandSpec& spec);
+
 // Adds a finished wait for memory, which started at `began`, to the statistics of INFO.
 void CountMemoryWait(ExecutorState& state, Instant began);
 
@@ -44,6 +48,11 @@ void AwaitRelief(WaitReason reason, ExecutorState& state, Session& session, Inst
 // is the number of the command's arguments plus the number of pipelined commands behind it.
 void AwaitWriteRoom(ExecutorState& state, Session& session, const CommandSpec& spec, uint64_t flags,
                     size_t batch_size, IsGone is_gone);
+
+// Restates `permit` to `bytes` for a request whose `input_bytes` have arrived. Parks while other work
+// or buffers hold the room, for a limited time. Returns whether the permit was granted.
+bool AwaitPermit(ExecutorState& state, Session& session, MemoryPermit& permit, uint64_t bytes,
+                 uint64_t input_bytes, IsGone is_gone);
 
 // Parks if the executors are far behind in delivering this executor's published messages. A message
 // is copied for each subscriber only on delivery, so its memory is not counted before. Call this
@@ -64,7 +73,7 @@ void PaceLongWork(ExecutorState& state);
 // Returns true if client buffers may grow by `more_bytes` without the turn.
 bool FitsWithoutTurn(const ExecutorState& state, uint64_t more_bytes);
 // Returns true if a script or a search must take the turn before it begins, or a running script
-// before it goes on. Only the latter passes the `effect_bytes` that scripts have reserved: one that
+// before it goes on. Only the latter passes the open permits, as `effect_bytes`: one that
 // took the turn before its locks could wait for a script that holds them and waits for the turn.
 bool RequestsTakeTurns(ExecutorState& state, uint64_t effect_bytes = 0);
 
@@ -84,6 +93,7 @@ class MemoryTurn {
   struct Input {
     uint64_t own_bytes = 0;
     uint64_t more_bytes = 0;
+    uint64_t cost_bytes = 0;  // the RequestCost of a request that is not admitted yet
   };
   void AwaitForInput(ExecutorState& state, Session& session, Input input, IsGone is_gone);
   // Parks until the caller has the turn and other requests have released most of their memory. The

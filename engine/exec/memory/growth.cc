@@ -44,21 +44,23 @@ class RoomMaker {
   RoomMaker& operator=(const RoomMaker&) = delete;
 
   bool MakeRoom(const Growth& growth) {
-    if (!MayFit(growth)) return false;  // G1
+    uint64_t missing = Missing(growth);
+    if (missing == 0) return true;
+    const uint64_t kept_bytes = KeptBytes(growth);
+    if (kept_bytes + missing > DataBytes() || kept_bytes + growth.data_bytes > DataRoom(state_))
+      return false;  // G1
     NORN_COVER("budget_evicts_for_growth");
-    uint64_t bytes = growth.bytes;
-    for (int round = 0; Evict(bytes, growth); ++round) {
+    for (int round = 0; round < kCompactionsMax; ++round) {
+      const uint64_t slack_bytes = state_.budget.budget_bytes / 32;
+      const uint64_t target =
+          std::max(SaturatingSub(DataBytes(), missing + slack_bytes), kept_bytes);
+      const bool may_go_on = EvictDownTo(target, growth) && target > kept_bytes;
       if (IndexBytesToBeFreed() != 0) host_.CatchUpIndexes();
-      if (FitsProcess(growth.bytes)) return true;
-      if (round == kCompactionsMax) break;
-      Compact();
-      if (FitsProcess(growth.bytes)) return true;
-      const uint64_t missing = SaturatingSub(MeasureProcess(state_) + growth.bytes,
-                                             config::ThresholdsOf(state_.options()).high_bytes);
-      bytes = std::max(bytes, SaturatingSub(DataRoom(state_), DataBytes())) + missing +
-              state_.budget.budget_bytes / 16;
+      if (Missing(growth) != 0 && has_freed_) Compact();
+      missing = Missing(growth);
+      if (missing == 0 || !may_go_on) break;
     }
-    return false;
+    return missing == 0;
   }
 
   void Compact() {
@@ -92,13 +94,13 @@ class RoomMaker {
     return index_bytes_;
   }
 
-  // The claim takes no memory, but an estimate of the process's size would include it.
-  bool FitsProcess(uint64_t bytes) {
+  // The claim takes no memory, but the size of the process would include it.
+  uint64_t Missing(const Growth& growth) {
     const uint64_t claimed_bytes = claim_.counted;
     state_.memory->Count(executor_, claim_, 0);
-    const bool fits = ProcessHasRoomFor(state_, bytes);
+    const uint64_t missing = MissingRoom(state_, growth.bytes, Ceiling::kHigh);
     state_.memory->Count(executor_, claim_, claimed_bytes);
-    return fits;
+    return missing;
   }
 
   bool TierMakesRoom() { return state_.tier != nullptr && state_.tier->MakesRoom(state_); }
@@ -111,13 +113,12 @@ class RoomMaker {
            std::max(2 * missing_bytes, DataLimit(state_) / 2);
   }
 
-  bool MayFit(const Growth& growth) {
-    const uint64_t data_bytes = DataBytes();
-    const bool needs_ttl = VolatileOnly(PolicyOf(state_)) && !TierMakesRoom();
-    const uint64_t evictable = needs_ttl ? BytesWithTtl() : data_bytes;
-    const uint64_t kept = std::max({SaturatingSub(data_bytes, evictable), growth.source_bytes,
-                                    std::min(growth.data_bytes_min, data_bytes)});
-    return std::max(growth.bytes, growth.source_bytes) <= SaturatingSub(DataRoom(state_), kept);
+  // Returns the data that must stay in memory.
+  uint64_t KeptBytes(const Growth& growth) {
+    if (TierMakesRoom()) return growth.source_bytes;
+    const uint64_t evictable = VolatileOnly(PolicyOf(state_)) ? BytesWithTtl() : UINT64_MAX;
+    return std::max(SaturatingSub(DataBytes(), std::min(evictable, growth.evicted_bytes_max)),
+                    growth.source_bytes);
   }
 
   // Estimates the memory of all keys with a TTL, from samples of the reachable partitions.
@@ -146,25 +147,26 @@ class RoomMaker {
     return sampled_keys == 0 ? 0 : static_cast<uint64_t>(sampled_bytes / sampled_keys * keys);
   }
 
-  // Evicts until `bytes` are free below the limit.
-  bool Evict(uint64_t bytes, const Growth& growth) {
-    if (SaturatingSub(DataRoom(state_), growth.data_bytes_min) < bytes) return false;
+  bool EvictDownTo(uint64_t target_bytes, const Growth& growth) {
     for (int locked_turns = 0;;) {
-      const uint64_t free_bytes = SaturatingSub(DataRoom(state_), DataBytes());
-      if (free_bytes >= bytes) return true;
+      const uint64_t data_bytes = DataBytes();
+      if (data_bytes <= target_bytes) return true;
       // The node's total includes the room so far, so that other writers evict instead of using it.
+      const uint64_t free_bytes = SaturatingSub(DataRoom(state_), data_bytes);
       if (free_bytes > claim_.counted) state_.memory->Count(executor_, claim_, free_bytes);
       if (TierMakesRoom()) {  // V8 of engine/tier/rules.md
-        const uint64_t missing = bytes + DataLimit(state_) - DataRoom(state_) - claim_.counted;
-        return held_.empty() ? state_.tier->AwaitRoom(state_, missing)
-                             : host_.AwaitTierIfAllowed(missing, held_, growth.spared);
+        const uint64_t wanted = SaturatingSub(DataLimit(state_), target_bytes + claim_.counted);
+        has_freed_ = true;
+        return held_.empty() ? state_.tier->AwaitRoom(state_, wanted)
+                             : host_.AwaitTierIfAllowed(wanted, held_, growth.spared);
       }
-      if (WouldCostColdKeys(bytes - free_bytes)) return false;
+      if (WouldCostColdKeys(data_bytes - target_bytes)) return false;
       // While a snapshot is behind, an eviction would copy more into it than it frees.
       if (!EvictsForGrowth(state_) || PolicyOf(state_) == EvictionPolicy::kNoEviction ||
           state_.PauseInForce().mode != PauseMode::kNone || state_.budget.snapshot_is_behind) {
         return false;  // G2
       }
+      has_freed_ = true;
       if (partitions_.Reclaim()) {
         Spend(ReachablePartitions::kReclaimEffort);
         continue;
@@ -217,12 +219,13 @@ class RoomMaker {
   MemoryShare claim_;
   uint64_t turn_units_ = 0;
   uint64_t index_bytes_ = 0;
+  bool has_freed_ = false;
 };
 
 }  // namespace
 
 bool EvictsForGrowth(const ExecutorState& state) {
-  return state.budget.on() && !state.condition.replica &&
+  return state.budget.on() && state.options().maxmemory != 0 && !state.condition.replica &&
          (PolicyOf(state) != EvictionPolicy::kNoEviction || state.tier != nullptr);
 }
 
@@ -241,7 +244,8 @@ bool NeedsCompaction(ExecutorState& state, uint64_t bytes) {
   if (!budget.tight || bytes <= budget.budget_bytes / 4) return false;
   const uint64_t data_bytes = state.memory->NodeBytes(state.env.executor());
   const uint64_t free_bytes = SaturatingSub(config::DataCapacity(state.options()), data_bytes);
-  return free_bytes >= bytes / 4 && !ProcessHasRoomFor(state, std::max(bytes, free_bytes / 2));
+  return free_bytes >= bytes / 4 &&
+         MissingRoom(state, std::max(bytes, free_bytes / 2), Ceiling::kHigh) != 0;
 }
 
 void Compact(ExecutorState& state, EvictionHost& host, std::span<const uint32_t> held) {

@@ -1,9 +1,9 @@
 #pragma once
-// Makes room for work that needs much memory at once: a large result, a long request, or a script
-// that has written much. room.h keeps the data within maxmemory, which is not enough for such work.
-// It needs free room below maxmemory, and it needs whole pages, which evicted keys rarely leave.
+// Makes room for a permit (request_memory.h) whose work stores data: a write of known size, or a
+// script that has written. room.h keeps the data within maxmemory, which is not enough for such
+// work. The process needs free pages, which evicted keys rarely leave.
 //
-//   G1  Nothing is evicted for an amount that would not fit even if all evictable keys were gone.
+//   G1  Nothing is evicted for an amount that would not fit even after all allowed evictions.
 //   G2  The eviction follows the policy, spares Growth::spared, and stops at a write pause.
 //   G3  No partition's lock is awaited. Partitions that other fibers have locked are skipped.
 //
@@ -20,19 +20,18 @@
 namespace norn {
 
 struct Growth {
-  uint64_t bytes = 0;  // that must be free afterwards
-  // The memory of the command's own keys. They stay, and a result that is built from them may turn
-  // out as large as they are (G1).
-  uint64_t source_bytes = 0;
-  uint64_t data_bytes_min = 0;  // no eviction takes the data below this size
+  uint64_t bytes = 0;         // that the process must have room for, beside the open permits
+  uint64_t data_bytes = 0;    // that must fit into maxmemory beside the keys that stay (G1)
+  uint64_t source_bytes = 0;  // of the command's own keys, which stay
+  uint64_t evicted_bytes_max = UINT64_MAX;  // does not limit moves to tier-dir
   const SparedKeys* spared = nullptr;
 };
 
 // Tells whether the node is a cache with a memory budget, so that MakeRoomFor may evict.
 bool EvictsForGrowth(const ExecutorState& state);
 
-// Evicts and defragments until both maxmemory and the process have room for `growth`. Returns false
-// if that is not possible.
+// Evicts and defragments until the process has room for `growth` below high_bytes. Returns false if
+// that is not possible.
 bool MakeRoomFor(ExecutorState& state, EvictionHost& host, std::span<const uint32_t> held,
                  const Growth& growth);
 

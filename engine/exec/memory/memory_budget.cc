@@ -3,7 +3,6 @@
 #include <algorithm>
 #include <utility>
 
-#include "engine/base/request_budget.h"
 #include "engine/config/budget_plan.h"
 #include "engine/env/allocator.h"
 #include "engine/exec/partition/script_home.h"
@@ -19,10 +18,8 @@ constexpr std::string_view kOutOfMemory = "OOM command not allowed when used mem
 constexpr uint64_t kStepsInBudget = 64;
 // An executor's input may run this many times step_bytes ahead of the journal.
 constexpr uint64_t kStepsAheadOfJournal = 8;
-// The number of copies of a request that exist at once: the input, the arguments and the value.
-// With a journal there are also the effect, and the AOF buffer or the backlog.
-constexpr uint64_t kCopiesOfRequest = 3;
-constexpr uint64_t kCopiesOfJournaledRequest = 5;
+// A request needs at most so many times its length, by RequestCost.
+constexpr uint64_t kCostPerRequestByte = 32;
 
 constexpr Duration kPurgePeriod = Duration::Millis(2);
 
@@ -38,7 +35,7 @@ uint64_t DiskBytes(ExecutorState& state) {
 uint64_t FixedBytes(ExecutorState& state) {
   return BufferBytes(state, BufferKind::kBacklog) + BufferBytes(state, BufferKind::kFullSync) +
          BufferBytes(state, BufferKind::kOverhead) + BufferBytes(state, BufferKind::kSockets) +
-         state.memory->allowance_used().Load(state.env.executor());
+         state.memory->requests().Load(state.env.executor());
 }
 
 void ReportClients(ExecutorState& state) {
@@ -47,31 +44,27 @@ void ReportClients(ExecutorState& state) {
   state.memory->buffers().sum(BufferKind::kClients).Add(state.env.executor(), change);
 }
 
-// Sets this executor's reservation to `bytes`, and returns the sum of all executors' reservations.
-uint64_t SetReservation(ExecutorState& state, uint64_t bytes) {
-  const auto change = static_cast<int64_t>(bytes - state.budget.reserved_bytes);
-  state.budget.reserved_bytes = bytes;
-  return state.memory->buffers().reserved.Add(state.env.executor(), change);
+uint64_t AskedBytes(ExecutorState& state) {
+  env::Executor& executor = state.env.executor();
+  return state.memory->NodeBytes(executor) + BufferBytes(state) +
+         state.memory->permits().Load(executor) - BufferBytes(state, BufferKind::kOverhead);
 }
 
-// Returns true if a cache may store a result of `bytes` now and evict for it later. Eviction may
-// lag behind, and the cache would also accept a request of that size.
-bool MayEvictFor(ExecutorState& state, uint64_t bytes) {
-  const config::Options& options = state.options();
-  if (options.maxmemory_policy == config::MaxmemoryPolicy::kNoEviction || state.condition.replica)
-    return false;
-  if (bytes > state.budget.budget_bytes / 16) return false;
-  RefreshBudget(state);
-  return state.budget.pressure != MemoryPressure::kMax;
+// Returns what the process takes once its data is resident. Zeroes that were never written, such as
+// those of a new filter, are not resident yet.
+uint64_t WithUntouchedData(ExecutorState& state, uint64_t process_bytes) {
+  const uint64_t program_bytes =
+      std::min(state.budget.budget_bytes / 2, config::MemoryLimit(state.options()) / 16);
+  return std::max(process_bytes, state.memory->NodeBytes(state.env.executor()) + program_bytes);
 }
 
 void RefreshPressure(ExecutorState& state) {
   BudgetView& view = state.budget;
   const config::ProcessThresholds thresholds =
       config::ThresholdsOf(state.options(), state.env.executor().Count());
+  env::Allocator* const allocator = env::Allocator::Of(state.env);
   uint64_t bytes = MeasureProcess(state);
   if (bytes > thresholds.high_bytes) {
-    env::Allocator* const allocator = env::Allocator::Of(state.env);
     const bool is_due = (bytes > thresholds.max_bytes && view.pressure != MemoryPressure::kMax) ||
                         state.env.clock().Now() >= view.next_purge;
     // The allocator keeps freed pages for a second, unless it is told to release them.
@@ -85,6 +78,14 @@ void RefreshPressure(ExecutorState& state) {
   view.pressure = bytes > thresholds.high_bytes ? MemoryPressure::kHigh : MemoryPressure::kNone;
   if (bytes > thresholds.max_bytes) view.pressure = MemoryPressure::kMax;
   view.exhausted = bytes > thresholds.load_bytes;
+  const bool is_near =
+      WithUntouchedData(state, bytes) + 2 * view.budget_bytes > thresholds.high_bytes;
+  view.tight = state.options().maxmemory == 0 ? is_near : config::HasTightBudget(state.options());
+  if (view.allocated_bytes == &BudgetView::kNoAllocations && allocator != nullptr) {
+    if (const uint64_t* counter = allocator->AllocationCounter()) view.allocated_bytes = counter;
+  }
+  const uint64_t share_bytes = view.free_bytes / 4 / state.env.executor().Count();
+  view.measure_at = *view.allocated_bytes + std::max(share_bytes, view.step_bytes);
 }
 
 // Decides which commands must wait (B3). `left_bytes` is the memory that remains for buffers whose
@@ -107,6 +108,10 @@ void RefreshWaits(ExecutorState& state, uint64_t left_bytes) {
   view.awaits_relief = view.pressure != MemoryPressure::kNone &&
                        !has(is_at_max ? BudgetFlag::kNoReliefAtMax : BudgetFlag::kNoReliefAtHigh);
   view.writes_wait = view.drain_is_behind || view.awaits_relief;
+  const bool checks_all =
+      view.writes_wait || view.exhausted || state.options().debug_refuse_permits != 0;
+  view.plain_request_bytes =
+      checks_all ? 0 : std::max(view.step_bytes, kSmallRequestBytes.value()) / kCostPerRequestByte;
 }
 
 }  // namespace
@@ -121,10 +126,40 @@ uint64_t MeasureProcess(ExecutorState& state) {
          BufferBytes(state, BufferKind::kOverhead);
 }
 
+uint64_t MissingRoom(ExecutorState& state, uint64_t bytes, Ceiling ceiling) {
+  env::Executor& executor = state.env.executor();
+  const config::ProcessThresholds at = config::ThresholdsOf(state.options(), executor.Count());
+  const auto missing = [&] {
+    const uint64_t taken =
+        WithUntouchedData(state, MeasureProcess(state)) + state.memory->permits().Load(executor);
+    return SaturatingSub(taken + std::min<uint64_t>(bytes, INT64_MAX),
+                         ceiling == Ceiling::kHigh ? at.high_bytes : at.max_bytes);
+  };
+  if (missing() == 0) return 0;
+  if (env::Allocator* const allocator = env::Allocator::Of(state.env))
+    allocator->ReleaseFreedPages();
+  return missing();
+}
+
+bool FitsAtRest(ExecutorState& state, uint64_t bytes) {
+  env::Executor& executor = state.env.executor();
+  return MissingRoom(state, bytes, Ceiling::kMax) <= RevocableBytes(state) + DiskBytes(state) +
+                                                         state.memory->requests().Load(executor) +
+                                                         state.memory->permits().Load(executor);
+}
+
+bool DataMayGrow(ExecutorState& state, uint64_t bytes) {
+  const BudgetView& view = state.budget;
+  if (!view.on()) return true;
+  const uint64_t bytes_max = config::DataCapacity(state.options()) + view.budget_bytes / 4;
+  const uint64_t taken = state.memory->NodeBytes(state.env.executor()) + view.fixed_excess_bytes;
+  return !view.exhausted && bytes <= SaturatingSub(bytes_max, taken);
+}
+
 std::string_view OutOfMemoryText(ExecutorState& state) {
   const bool is_below = state.memory->NodeBytes(state.env.executor()) < state.options().maxmemory;
   const bool lacks_room = state.budget.exhausted || state.budget.fixed_excess_bytes != 0;
-  return is_below && lacks_room
+  return state.options().maxmemory == 0 || (is_below && lacks_room)
              ? "OOM command not allowed when the process is close to its memory limit."
              : kOutOfMemory;
 }
@@ -158,7 +193,8 @@ void ReadBudget(ExecutorState& state) {
   ReportClients(state);
   const uint64_t budget = config::BufferBudget(options);
   if (budget == 0) {
-    view = BudgetView{.reserved_bytes = view.reserved_bytes};
+    view = BudgetView();
+    if (options.debug_refuse_permits != 0) view.plain_request_bytes = 0;
     return;
   }
   env::Executor& executor = state.env.executor();
@@ -176,7 +212,7 @@ void ReadBudget(ExecutorState& state) {
   // One client's replies may use only part of what is left. The rest is for other clients, and for
   // data that grows into the unused part of maxmemory.
   view.reply_bytes_max = std::max(left / 4 * 3 - lent / 4, budget / 4);
-  view.tight = config::HasTightBudget(options);
+  RefreshPressure(state);
   view.client_bytes = BufferBytes(state, BufferKind::kClients);
   view.spare_bytes = account.spare_bytes.Load(executor);
   const bool is_measured = view.spare_bytes != 0 || BufferBytes(state, BufferKind::kOverhead) != 0;
@@ -190,8 +226,8 @@ void ReadBudget(ExecutorState& state) {
   view.data_bytes_max = data_bytes_max == 0 ? UINT64_MAX : data_bytes_max;
   view.fixed_excess_bytes = SaturatingSub(
       BufferBytes(state, BufferKind::kBacklog) + BufferBytes(state, BufferKind::kOverhead), budget);
-  RefreshPressure(state);
   RefreshWaits(state, left);
+  NoteAskedMemory(state);
   view.refreshed_at = state.stats.net_input_bytes;
   if (view.is_short() || view.writes_wait || view.exhausted) ReportShortage(state);
 }
@@ -245,46 +281,29 @@ uint64_t ScriptCacheBytes(const ExecutorState& state) {
   return (state.index == 0 ? text_bytes : 0) + stats.scripts * kEntryBytes + compiled_bytes;
 }
 
-uint64_t RequestInputBytesMax(const ExecutorState& state) {
-  const BudgetView& view = state.budget;
-  if (!view.on()) return UINT64_MAX;
-  // Long requests run one at a time, so one may also use the room between high_bytes and max_bytes.
-  const uint64_t room = view.allowance_bytes + std::max(view.spare_bytes, view.budget_bytes / 4);
-  return room / BytesWithCopies(state, 1);
+void NoteAskedMemory(ExecutorState& state) {
+  RaiseWord(state.env.executor(), &state.memory->buffers().asked_peak, AskedBytes(state) + 1);
 }
 
-uint64_t BytesWithCopies(const ExecutorState& state, uint64_t bytes) {
-  return bytes * (state.effect_sink != nullptr ? kCopiesOfJournaledRequest : kCopiesOfRequest);
+uint64_t AskedMemoryPeak(ExecutorState& state) {
+  NoteAskedMemory(state);
+  BufferAccount& account = state.memory->buffers();
+  return SaturatingSub(LoadWord(state.env.executor(), &account.asked_peak) - 1,
+                       account.asked_at_reset.Load(state.env.executor()));
+}
+
+void ResetAskedMemoryPeak(ExecutorState& state) {
+  CHECK(state.index == 0);
+  env::Executor& executor = state.env.executor();
+  BufferAccount& account = state.memory->buffers();
+  RefreshBudget(state);
+  account.asked_at_reset.Store(executor, AskedBytes(state));
+  executor.CompareAndSwap(&account.asked_peak, LoadWord(executor, &account.asked_peak), 1);
 }
 
 size_t BusSendBytesMax(const ExecutorState& state) {
   const auto limit = static_cast<size_t>(state.options().cluster_link_sendbuf_limit);
   return limit != 0 || !state.budget.on() ? limit : state.budget.allowance_bytes / 4;
-}
-
-bool BudgetAllowsGrowth(ExecutorState& state, uint64_t bytes) {
-  const BudgetView& view = state.budget;
-  if (!view.on()) return true;
-  env::Executor& executor = state.env.executor();
-  const uint64_t capacity = SaturatingSub(
-      config::DataCapacity(state.options()) + view.budget_bytes / 4, view.fixed_excess_bytes);
-  const auto room = [&] { return SaturatingSub(capacity, state.memory->NodeBytes(executor)); };
-  const bool fits_alone = !view.exhausted && bytes <= room();
-  if (bytes <= kSmallRequestBytes.value()) return fits_alone;
-  if (!fits_alone && MayEvictFor(state, bytes)) return true;
-  if (fits_alone) {
-    // This task clears the reservation once the command has ended or parked. By then the result is
-    // counted as a key or a reply, or else the command asks again.
-    if (view.reserved_bytes == 0) {
-      PostCall(executor, state.index, [&state] { SetReservation(state, 0); });
-    }
-    // Read the room again: another command may have stored its result and released its reservation
-    // since the first reading.
-    const uint64_t reserved = SetReservation(state, bytes);
-    if (reserved <= room()) return true;
-  }
-  SetReservation(state, 0);
-  return false;
 }
 
 bool BudgetAllowsExpansion(ExecutorState& state, bool from_primary) {
@@ -294,33 +313,11 @@ bool BudgetAllowsExpansion(ExecutorState& state, bool from_primary) {
   env::Executor& executor = state.env.executor();
   if (MeasureProcess(state) > config::ThresholdsOf(options, executor.Count()).high_bytes)
     return false;
-  // The limit is below the quarter of the budget at which BudgetAllowsGrowth would stop a script. A
+  // The limit is below the quarter of the budget at which DataMayGrow refuses a result. A
   // replica gets a higher limit than its primary, or it might compress the string at every change.
   const uint64_t excess_bytes_max = budget / (from_primary ? 4 : 16);
   return state.memory->NodeBytes(executor) + state.budget.fixed_excess_bytes <=
          config::DataCapacity(options) + excess_bytes_max;
-}
-
-bool MayCacheScript(ExecutorState& state, std::string_view body) {
-  constexpr size_t kShortScriptBytes = 4096;
-  if (!state.budget.on() || body.size() <= kShortScriptBytes) return true;
-  return state.scripts->FindByText(body) != nullptr || BudgetAllowsGrowth(state, body.size());
-}
-
-bool ScriptMayGrow(ExecutorState& state) {
-  constexpr uint64_t kWritesPerCheck = 16;  // B4
-  if (!state.budget.on() || ++state.budget.script_writes % kWritesPerCheck != 0) return true;
-  if (BudgetAllowsGrowth(state, 1)) return true;
-  --state.budget.script_writes;  // so that the next write is checked too
-  return false;
-}
-
-bool ProcessHasRoomFor(ExecutorState& state, uint64_t bytes) {
-  const uint64_t high_bytes = config::ThresholdsOf(state.options()).high_bytes;
-  if (MeasureProcess(state) + bytes <= high_bytes) return true;
-  if (env::Allocator* const allocator = env::Allocator::Of(state.env))
-    allocator->ReleaseFreedPages();
-  return MeasureProcess(state) + bytes <= high_bytes;
 }
 
 uint64_t CopiedValueBytesMax(const ExecutorState& state) {

@@ -9,7 +9,8 @@
 // So a node with little data lets them use the unused part of maxmemory.
 //
 // Shared counters (BufferAccount) show which buffers hold memory. Whether the process is close to
-// its limit is decided by measurement instead (MeasureProcess).
+// its limit is decided by measurement instead (MeasureProcess), and so is each permit
+// (request_memory.h).
 //
 //   B1  A node that is short of memory reacts in a fixed order: it returns free pages, makes
 //       clients wait (admission.h), evicts if it is a cache (net/client/memory_watcher.h), and only
@@ -19,7 +20,8 @@
 //   B3  Writes wait for a slow disk. They wait for a reader (reader_progress.h) only while the
 //       reader makes progress, and for free memory only while memory is being freed.
 //   B4  A command accesses no shared word for the budget until its executor has read step_bytes of
-//       input, or the executor's client buffers have grown by step_bytes.
+//       input, has allocated its share of the free room, or its client buffers have grown by
+//       step_bytes.
 //
 // All functions here run on the executor of `state`, need no partition lock, and do not park unless
 // their comment says so.
@@ -29,6 +31,7 @@
 #include <cstdint>
 #include <string_view>
 
+#include "engine/base/request_budget.h"
 #include "engine/exec/partition/buffer_account.h"
 #include "engine/exec/partition/executor_state.h"
 
@@ -41,6 +44,24 @@ inline uint64_t SaturatingSub(uint64_t from, uint64_t bytes) {
 // Returns the bytes of the process that count against the memory limit. If the allocator cannot
 // report them, the result is an estimate from the counters.
 uint64_t MeasureProcess(ExecutorState& state);
+
+// The threshold of config::ProcessThresholds up to which a permit is granted: high_bytes for new
+// work, and max_bytes for work that runs alone or has written.
+enum class Ceiling : uint8_t { kHigh, kMax };
+
+// Returns by how much the process, the open permits and `bytes` more would exceed `ceiling`.
+uint64_t MissingRoom(ExecutorState& state, uint64_t bytes, Ceiling ceiling);
+// Tells whether `bytes` would fit below max_bytes once all requests have ended and all buffers have
+// drained, so that waiting can help.
+bool FitsAtRest(ExecutorState& state, uint64_t bytes);
+// Tells whether the data may grow by `bytes` without an eviction. That takes it at most a quarter
+// of the budget beyond its capacity.
+bool DataMayGrow(ExecutorState& state, uint64_t bytes);
+
+// Tells whether writes must update the node's total of data at once.
+inline bool CountsWrites(const ExecutorState& state) {
+  return state.options().maxmemory != 0 || state.budget.tight;
+}
 
 // Returns the data size above which keys are evicted.
 inline uint64_t DataLimit(const ExecutorState& state) {
@@ -59,6 +80,12 @@ void ReportShortage(ExecutorState& state);
 // is short.
 void RefreshBudget(ExecutorState& state);
 
+// Calls RefreshBudget if this executor has allocated much since the last one (B4).
+inline void FollowAllocations(ExecutorState& state) {
+  if (__builtin_expect(*state.budget.allocated_bytes >= state.budget.measure_at, 0))
+    RefreshBudget(state);
+}
+
 // Adds `change_bytes` to the counter for `kind`. A destructor may call this with a negative change.
 void CountBuffer(ExecutorState& state, BufferKind kind, int64_t change_bytes);
 // Sets the counter for `kind`. Requires that only the caller changes that counter.
@@ -74,36 +101,27 @@ uint64_t BufferBytes(ExecutorState& state);
 // data.
 uint64_t ScriptCacheBytes(const ExecutorState& state);
 
-// Returns the maximum size of a request, or of a transaction's queued commands. The limit allows
-// for the several copies that are made on the way to the replicas and the AOF.
-uint64_t RequestInputBytesMax(const ExecutorState& state);
+// The peak of the data, buffers, requests and permits together, over their sum at the last reset.
+// ResetAskedMemoryPeak requires executor 0.
+void NoteAskedMemory(ExecutorState& state);
+uint64_t AskedMemoryPeak(ExecutorState& state);
+void ResetAskedMemoryPeak(ExecutorState& state);
 
-// Returns the memory that a request of `bytes` needs for all those copies.
-uint64_t BytesWithCopies(const ExecutorState& state, uint64_t bytes);
+// Returns the memory that a request of `bytes` in `args` arguments needs beside its input: its value
+// and a working copy, and with a journal its effect in the AOF's buffer and in the backlog.
+inline uint64_t RequestCost(const ExecutorState& state, uint64_t bytes, uint64_t args) {
+  constexpr uint64_t kBytesOfArg = 112;
+  return bytes * (state.effect_sink != nullptr ? kCopiesOfEffects : 2) + args * kBytesOfArg;
+}
 
 // Returns the limit of a cluster link's send buffer: cluster-link-sendbuf-limit if that is set, or
 // else a part of the allowance. 0 means no limit.
 size_t BusSendBytesMax(const ExecutorState& state);
 
-// Returns true if the data may grow by `bytes` in one step. The check of maxmemory cannot decide
-// that, because it runs only before a command. An amount above kSmallRequestBytes stays reserved,
-// so that other executors cannot use it, until the caller parks or calls this function again.
-bool BudgetAllowsGrowth(ExecutorState& state, uint64_t bytes);
-
 // Returns true if a compressed string that was used in place may stay uncompressed. Nothing is
 // evicted for that inside a transaction or a script, whose short commands could otherwise decompress
 // any amount of data.
 bool BudgetAllowsExpansion(ExecutorState& state, bool from_primary);
-
-// Returns true if EVAL may add the script `body` to the cache. Short scripts are always allowed,
-// because the cache limits their number.
-bool MayCacheScript(ExecutorState& state, std::string_view body);
-// Returns true if a script may make another write. Call this before each write, because maxmemory
-// no longer stops a script that has written.
-bool ScriptMayGrow(ExecutorState& state);
-// Measures the process, and returns true if `bytes` more would keep it within high_bytes. This
-// check is for work that has begun and cannot be undone; such work may exceed the budget.
-bool ProcessHasRoomFor(ExecutorState& state, uint64_t bytes);
 
 // Returns the maximum size of a value that may exist twice while a snapshot or a slot migration
 // holds it.

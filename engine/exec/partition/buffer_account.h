@@ -74,13 +74,11 @@ struct BufferAccount {
   SharedSum& sum(BufferKind kind) { return sums[static_cast<size_t>(kind)]; }
 
   std::array<Sum, kBufferKinds> sums;
-  Sum reserved;  // the sum of BudgetView::reserved_bytes over all executors
-  // The bytes of the effects of all EffectReservations, and the part of them that is suspended.
-  Sum effects;
-  Sum suspended_effects;
   // The number of commands that have waited long for a reader of a large value.
   Sum blocked_writers;
-  Sum running_input;  // the bytes of long requests that were admitted and have not ended
+  // The counted memory and permits at CONFIG RESETSTAT, and their maximum since then, plus 1.
+  Sum asked_at_reset;
+  alignas(64) env::SharedWord asked_peak{1};
   // `turn` holds the time, in nanoseconds, at which the lease of the MemoryTurn (admission.h)
   // expires, or kTurnIsFree.
   static constexpr uint64_t kTurnIsFree = 1;
@@ -91,7 +89,6 @@ struct BufferAccount {
   Sum data_bytes_max;  // the eviction target if it is below maxmemory, or else 0
   Sum kernel_bytes;    // the total of env::Allocator::KernelMemory
   Sum spare_bytes;     // the part of the reserve (budget_plan.h) that overhead does not use
-  Sum draining_bytes;  // the part of BufferKind::kPeers whose readers make progress
 
   // ---- used only on executor 0; none of these callbacks parks ----
   // Each callback appends the buffers that its component holds. A HeldBuffer::release is valid
@@ -129,7 +126,8 @@ struct BudgetView {
   // The amount by which the backlog and the overhead together exceed the budget.
   uint64_t fixed_excess_bytes = 0;
   MemoryPressure pressure = MemoryPressure::kNone;
-  bool tight = false;               // the result of config::HasTightBudget
+  // The result of config::HasTightBudget. Without maxmemory: the process is near its limit.
+  bool tight = false;
   bool drain_is_behind = false;     // the disk or a reader lags, so every write waits
   bool snapshot_is_behind = false;  // a snapshot lags, so even a deletion costs memory
   bool awaits_relief = false;       // commands that need memory wait until some is freed
@@ -137,7 +135,12 @@ struct BudgetView {
   bool exhausted = false;           // commands that need memory are refused
 
   int64_t unreported_client_bytes = 0;
-  uint64_t script_writes = 0;
+  // A shorter request neither waits for memory nor needs a permit.
+  uint64_t plain_request_bytes = UINT64_MAX;
+  // The executor's env::Allocator::AllocationCounter, and its value at which to measure again.
+  static constexpr uint64_t kNoAllocations = 0;
+  const uint64_t* allocated_bytes = &kNoAllocations;
+  uint64_t measure_at = UINT64_MAX;
   // The executor's net_input_bytes at two moments: the last RefreshBudget, and the last time that
   // executor 0 had received all of this executor's effects.
   uint64_t refreshed_at = 0;
@@ -145,11 +148,6 @@ struct BudgetView {
   // The executor's ChannelRegistry::published_bytes at the last time that all its messages were
   // known to be delivered.
   uint64_t delivered_at = 0;
-  // The bytes that BudgetAllowsGrowth has granted to the running command, and that are not yet
-  // counted as data or as a buffer.
-  uint64_t reserved_bytes = 0;
-  // The bytes that the running handler was refused, until the runner has seen them.
-  uint64_t refused_bytes = 0;
   uint64_t gathered_push_bytes = 0;  // push messages buffered since the last early flush
   uint64_t contended_requests = 0;   // requests refused only because other requests held memory
   Instant next_purge = Instant::Past();
@@ -158,6 +156,7 @@ struct BudgetView {
 struct MemoryQueues {
   MemoryQueue writes;
   MemoryQueue input;
+  MemoryQueue permits;
   MemoryQueue replies;
   MemoryQueue reads;
   MemoryQueue requests;

@@ -77,10 +77,10 @@ class MemoryAccount {
   }
   bool HasVictims(env::Executor& executor) { return partitions_with_victims_.Load(executor) != 0; }
 
-  // requests() counts the bytes that running requests have reserved (request_memory.h).
-  // allowance_used() counts the part of those bytes that lies beyond maxmemory.
+  // The bytes that running requests have taken, and the sum of the open permits
+  // (memory/request_memory.h).
   SharedSum& requests() { return requests_; }
-  SharedSum& allowance_used() { return allowance_used_; }
+  SharedSum& permits() { return permits_; }
 
   // Returns the counters of the memory that the node holds besides its data
   // (memory/memory_budget.h).
@@ -93,7 +93,7 @@ class MemoryAccount {
   // These three counters are NeverZero because Lua's allocator and destructors add to them.
   SharedSum sum_{SharedSum::NeverZero()};
   SharedSum requests_{SharedSum::NeverZero()};
-  SharedSum allowance_used_{SharedSum::NeverZero()};
+  SharedSum permits_{SharedSum::NeverZero()};
   SharedSum partitions_with_garbage_;
   SharedSum partitions_with_victims_;
   BufferAccount buffers_;

@@ -5,34 +5,36 @@
 //
 // maxmemory counts a value only once a key has it, so a thread decodes one payload at a time.
 
+#include <algorithm>
+
 #include "absl/functional/function_ref.h"
 #include "engine/exec/admit/command_ref.h"
 #include "engine/exec/admit/command_service.h"
-#include "engine/exec/memory/memory_budget.h"
+#include "engine/exec/memory/request_memory.h"
 #include "engine/exec/partition/executor_state.h"
-#include "engine/exec/run/runner.h"
 #include "engine/families/keys/restored_value.h"
 #include "engine/persist/rdb_input.h"
 
 namespace norn {
 
 // Decodes the payload, and calls `run`, which runs the command. Requires HasLongPayload, and that
-// no lock is held. Parks.
+// no lock is held. `permit` is the request's. Parks.
 inline void RunWithLongPayload(const CommandRef& command, Session& session, ExecutorState& state,
-                               const ReplySink& sink, absl::FunctionRef<void()> run) {
+                               const ReplySink& sink, const MemoryPermit& permit,
+                               absl::FunctionRef<void()> run) {
   const WorkPace pace(persist::kDecodePieceBytes.value(),
                       [&state] { state.env.executor().Yield(); });
   while (state.decodes_payload) state.waits.Wait("payload", session);
   state.decodes_payload = true;
-  const auto fits = [&state](uint64_t bytes) {
-    const uint64_t kept = DataLimit(state) / 2;  // a collection's size is known only at its end
-    return BudgetAllowsGrowth(state, bytes) ||
-           Runner(state).MakeRoomFor({.bytes = bytes + bytes / 2, .data_bytes_min = kept}) ||
-           Runner(state).MakeRoomFor({.bytes = bytes, .data_bytes_min = kept});
-  };
+  RequestBudget unlimited;
+  RequestMemory memory(state);
+  memory.terms() = {.is_capped = false,
+                    .is_exact = true,
+                    .has_turn = permit.bytes() != 0,
+                    .covered_bytes = std::min<uint64_t>(command.request_bytes, permit.bytes())};
   RestoredValue value(command.words[3], {state.options(), state.key_map.hash_seed}, pace,
-                      session.from_primary,
-                      session.from_primary ? GrowthCheck() : GrowthCheck(fits));
+                      session.from_primary, session.from_primary ? unlimited : memory);
+  memory.End();
   if (value.error().empty() && state.effect_sink != nullptr) {
     value.Propagated(command.words[1], state.options(), state.env.clock().Wall().unix_ms(), pace);
   }

@@ -13,6 +13,7 @@
 #include "engine/command/access.h"
 #include "engine/command/latency_bucket.h"
 #include "engine/command/migration_control.h"
+#include "engine/config/budget_plan.h"
 #include "engine/exec/admit/access_gate.h"
 #include "engine/exec/admit/command_service.h"
 #include "engine/exec/admit/gates.h"
@@ -59,7 +60,7 @@ bool MustHideExpired(const CommandSpec& spec, const Session& session, const Exec
 // error.
 [[gnu::noinline]] bool RefusesLocalGrowth(Runner& runner, ExecutorState& state,
                                           const CommandRef& command, ReplyWriter& reply) {
-  if (BudgetAllowsGrowth(state, 1)) return false;
+  if (DataMayGrow(state, 1)) return false;
   runner.Refuse(command.spec, OutOfMemoryText(state), reply);
   return true;
 }
@@ -84,14 +85,14 @@ Duration LapOf(const CommandRef& command, TimeBase& time) {
   }
 }
 
-bool HasIndexes(const ExecutorState& state) {
-  return __builtin_expect(state.indexes != nullptr && state.indexes->active(), 0);
+// Tells whether a node without maxmemory still takes writes.
+bool IsBelowCapacity(ExecutorState& state) {
+  return !state.budget.exhausted &&
+         state.memory->NodeBytes(state.env.executor()) < config::DataCapacity(state.options());
 }
 
-void CountWrite(ExecutorState& state, std::span<const uint32_t> partitions, ScriptLock* lock) {
-  for (const uint32_t partition : partitions) {
-    lock == nullptr ? ReturnRoom(state, partition) : ReturnRoom(state, partition, *lock);
-  }
+bool HasIndexes(const ExecutorState& state) {
+  return __builtin_expect(state.indexes != nullptr && state.indexes->active(), 0);
 }
 
 }  // namespace
@@ -106,11 +107,6 @@ void CountWrite(ExecutorState& state, std::span<const uint32_t> partitions, Scri
   if (__builtin_expect(asked_again, 0) && RefusesLate(command, session, reply)) return;
   if (!session.executing && !HasMemory(command, reply)) return;  // EXEC checks its whole queue
   const bool writes = command.spec->Has(kWrite);
-  const bool has_budget = writes && state_.budget.on() && command.spec->key_spec_count != 0;
-  if (has_budget && HasIndexes(state_) && RunsWithRoomForIndexes(command, session, reply)) return;
-  if (__builtin_expect(state_.tier != nullptr, 0) &&
-      RunsWithRoomForColdValues(command, session, reply))
-    return;
   touched_.reset();
   if (__builtin_expect(session.executing, 0)) FindTouched(command);
   const WallTime now = stopped_ && command.spec->placement == Placement::kHome ? told_ : wall();
@@ -119,7 +115,8 @@ void CountWrite(ExecutorState& state, std::span<const uint32_t> partitions, Scri
                         (!command.spec->Has(kAdmin) || command.spec->Has(kWrite));  // PFDEBUG
   const DbIndex db = session.db;
   Effect effect = listened ? Effect(&state_.effect_scratch, db) : Effect();
-  const uint64_t changes_before = (listened && writes) || has_budget ? Changes(command) : 0;
+  const bool may_retry = state_.budget.on() && command.spec->key_spec_count != 0;
+  const uint64_t changes_before = writes && (listened || may_retry) ? Changes(command) : 0;
   CommandContext context{
       .words = command.Words(),
       .spec = command.spec,
@@ -133,6 +130,7 @@ void CountWrite(ExecutorState& state, std::span<const uint32_t> partitions, Scri
       .node = state_.node,
       .scripts = state_.scripts.get(),
       .effect = effect,
+      .memory = handler_memory_,
       .events = state_.options().notify_keyspace_events != 0 ? &state_.key_events : nullptr,
       .wait = options_.key_wait,
       .next = options_.next_step,
@@ -144,8 +142,14 @@ void CountWrite(ExecutorState& state, std::span<const uint32_t> partitions, Scri
   };
   const size_t reply_before = reply.out().whole_bytes();
   reply.ResetErrors();
-  Handle(context, command);
-  if (reply.errors() > 0 && RetryWithRoom(command, context, reply_before, changes_before)) return;
+  handler_memory_.context = &context;
+  const absl::Cleanup forget_context = [this] { handler_memory_.context = nullptr; };
+  const bool takes_first = may_retry && (state_.tier != nullptr || (writes && HasIndexes(state_)));
+  if (__builtin_expect(!takes_first, 1) || TakeForIndexesAndTier(context, command))
+    Handle(context, command);
+  if (__builtin_expect(handler_memory_.asked_bytes != 0, 0) &&
+      RetryWithRoom(command, context, reply_before, changes_before))
+    return;
   if (listened) Record(command, db, effect, changes_before);
   if (__builtin_expect(state_.tier != nullptr, 0)) SettleLateValues(command);
   TellOthers(command, session, db);
@@ -162,11 +166,21 @@ void CountWrite(ExecutorState& state, std::span<const uint32_t> partitions, Scri
     if (next->asked) return;
   }
   Account(command, session, took, reply_bytes, reply);
-  if (__builtin_expect(state_.options().maxmemory != 0, 0) && command.spec->Has(kWrite))
-    CountWrite(state_, session.executing ? TouchedBy(command) : held, options_.script_lock);
+  if (writes && __builtin_expect(CountsWrites(state_), 0))
+    CountWrite(session.executing ? TouchedBy(command) : held);
   if (__builtin_expect(session.executing, 0)) return PauseTransaction(took, session);
   ServeReady(held);
   if (__builtin_expect(TimeOfWork(evicted_units_) >= kTurn, 0)) PauseAfterEviction();
+}
+
+void Runner::CountWrite(std::span<const uint32_t> partitions) {
+  ScriptLock* const lock = options_.script_lock;
+  for (const uint32_t partition : partitions) {
+    const MemoryShare& share = state_.partitions[partition]->memory();
+    const uint64_t before = share.counted;
+    lock == nullptr ? ReturnRoom(state_, partition) : ReturnRoom(state_, partition, *lock);
+    grown_bytes_ += SaturatingSub(share.counted, before);
+  }
 }
 
 void Runner::Run(const CommandRef& command, const RunOptions& options, Session& session,
@@ -217,10 +231,8 @@ void Runner::EndGroup(std::span<const uint32_t> partitions, ClientId cause) {
 
 void Runner::Handle(CommandContext& context, const CommandRef& command) {
   const CommandSpec& spec = *context.spec;
-  if (__builtin_expect(state_.condition.replica, 0) && spec.Has(kWrite)) {
+  if (__builtin_expect(state_.condition.replica, 0) && spec.Has(kWrite))
     NoteReplicaWrite(state_, spec, context.words, context.session, HeldBy(command));
-    context.may_await_room = state_.budget.tight && retries_ == 0;
-  }
   ByteLimit* const limit = context.reply.out().limit();
   // A read may be cut off at the reply limit. A write must finish, and so must a command that may
   // hold locks of its own.
@@ -245,6 +257,7 @@ void Runner::Handle(CommandContext& context, const CommandRef& command) {
     ++state_.stats.requests_rejected_memory;
   } catch (...) {
     done();
+    handler_memory_.End();
     throw;
   }
   done();
@@ -579,7 +592,7 @@ void Runner::Fail(const CommandSpec& spec, std::string_view text, ReplyWriter& r
 }
 
 bool Runner::HasMemory(const CommandRef& command, ReplyWriter& reply) {
-  if (state_.options().maxmemory == 0) return true;
+  if (!CountsWrites(state_)) return true;
   if (FitsMemory(*command.spec, HeldBy(command))) return true;
   Refuse(command.spec, OutOfMemoryText(state_), reply);
   return false;
@@ -595,7 +608,8 @@ bool Runner::FitsMemory(const CommandSpec& spec, std::span<const uint32_t> parti
 
 [[gnu::noinline]] bool Runner::HasRoom(std::span<const uint32_t> partitions, bool grows) {
   const config::Options& options = state_.options();
-  if (options.maxmemory == 0) return true;
+  if (options.maxmemory == 0)
+    return !grows || !state_.budget.tight || state_.condition.replica || IsBelowCapacity(state_);
   if (grows && state_.budget.exhausted && !state_.condition.replica) return false;
   // A replica stores whatever its primary has.
   if (state_.condition.replica && options.replica_ignore_maxmemory) return true;

@@ -23,6 +23,7 @@
 #include "engine/exec/admit/refusal.h"
 #include "engine/exec/indexes/index_service.h"
 #include "engine/exec/memory/growth.h"
+#include "engine/exec/memory/request_memory.h"
 #include "engine/exec/memory/room.h"
 #include "engine/exec/partition/executor_state.h"
 #include "engine/exec/partition/locks/script_lock.h"
@@ -70,6 +71,7 @@ struct RunOptions {
   ScriptLock* script_lock = nullptr;   // set if the calling script holds it
   const SparedKeys* spared = nullptr;  // the keys of the running group, if the node may evict
   bool in_script = false;
+  bool has_written = false;   // an earlier command of the running group has
   bool skip_monitor = false;  // MONITOR has shown the command already
   bool silent = false;        // neither MONITOR nor keyspace notifications show the command
 };
@@ -175,6 +177,17 @@ class Runner final : private ReplyPace, public EvictionHost {
   bool FitsMemory(const CommandSpec& spec, std::span<const uint32_t> partitions);
   // Evicts as needed, and tells whether the partitions are within maxmemory.
   bool HasRoom(std::span<const uint32_t> partitions, bool grows = true);
+  // Tells whether the request, or for EXEC its transaction, needs a permit before it runs.
+  bool NeedsPermit(const CommandRef& command, const Session& session) const {
+    const size_t bytes = command.request_bytes + session.transaction.queued_bytes;
+    return __builtin_expect(bytes >= state_.budget.plain_request_bytes, 0) &&
+           CostOfRequest(command, session) != 0;
+  }
+  // Gets that permit, and returns whether it was granted. A cache evicts for a plain write.
+  // Requires that no lock is held. Parks.
+  bool TakePermit(const CommandRef& command, Session& session, const ReplySink& sink);
+  // The permit of the running request. The dispatcher releases it.
+  MemoryPermit& permit() { return permit_; }
   // Evicts for a large amount of memory (growth.h), and tells whether there is room now. Between
   // the commands of a group, or while no command runs. May yield.
   bool MakeRoomFor(Growth growth);
@@ -234,6 +247,20 @@ class Runner final : private ReplyPace, public EvictionHost {
   friend class Upkeep;
   friend class Wave;
 
+  // CommandContext::memory. Its terms follow from the command whose handler runs.
+  class HandlerMemory final : public RequestMemory {
+   public:
+    explicit HandlerMemory(Runner& runner) : RequestMemory(runner.state_), runner_(runner) {}
+
+    const CommandContext* context = nullptr;
+    uint64_t asked_bytes = 0;  // at the handler's last request; 0 if it has made none
+
+   private:
+    uint64_t Reserve(uint64_t needed, std::string* error) override;
+
+    Runner& runner_;
+  };
+
   // A pipeline or a transaction yields after this time.
   static constexpr Duration kTurn = Duration::Millis(1);
 
@@ -262,22 +289,19 @@ class Runner final : private ReplyPace, public EvictionHost {
   bool HasMemory(const CommandRef& command, ReplyWriter& reply);
   void Handle(CommandContext& context, const CommandRef& command);
   // ---- commands that need much memory at once (runner_growth.cc) ----
-  // Makes room for the command, and tells whether that has succeeded. May yield.
-  bool MakeRoomForCommand(const CommandRef& command, DbIndex db, uint64_t bytes);
-  // If the handler has replied that it lacks memory, and room can be made: takes the reply back,
-  // runs the command again, and returns true.
+  // Returns what the request's permit must cover, or 0 if it needs none.
+  uint64_t CostOfRequest(const CommandRef& command, const Session& session) const;
+  // Takes the memory for the command's entries in search indexes, and for the cold values that it
+  // needs at once. Returns false, with the error replied, if that is refused.
+  bool TakeForIndexesAndTier(CommandContext& context, const CommandRef& command);
+  // Ends the handler's permit. If the handler was refused memory for data, and room can be made:
+  // takes the reply back, runs the command again, and returns true.
   bool RetryWithRoom(const CommandRef& command, CommandContext& context, size_t reply_before,
                      uint64_t changes_before);
-  // Returns false if the search indexes have room for the command's documents. Otherwise refuses
-  // the command, or makes room and runs it, and returns true.
-  bool RunsWithRoomForIndexes(const CommandRef& command, Session& session, ReplyWriter& reply);
-  // As RunsWithRoomForIndexes, for the cold values that a command needs in memory at once.
-  bool RunsWithRoomForColdValues(const CommandRef& command, Session& session, ReplyWriter& reply);
-  // The part of both that makes room for `bytes` and runs the command, or refuses it.
-  void RunWithRoomFor(uint64_t bytes, const CommandRef& command, Session& session,
-                      ReplyWriter& reply);
+  // Makes room for the command, and tells whether that has succeeded. May yield.
+  bool MakeRoomForCommand(const CommandRef& command, DbIndex db, Growth growth);
+  void CountWrite(std::span<const uint32_t> partitions);
   void SettleLateValues(const CommandRef& command);
-  void RunAgain(const CommandRef& command, Session& session, ReplyWriter& reply);
 
   void JournalDeletions(uint32_t partition) override;
   void GiveWayIfAllowed() override;
@@ -335,6 +359,9 @@ class Runner final : private ReplyPace, public EvictionHost {
   Duration unpaused_;                    // since a transaction began or last yielded
   Duration turn_time_;                   // of the commands since BeginTurn
   uint64_t evicted_units_ = 0;           // the work of eviction since the last yield for it
+  uint64_t grown_bytes_ = 0;             // by which the running group has grown the data
+  MemoryPermit permit_{state_};
+  HandlerMemory handler_memory_{*this};
   NodeCondition began_in_;
   std::optional<WallTime> stopped_;
   WallTime told_;  // the reply of TIME while the clock is stopped

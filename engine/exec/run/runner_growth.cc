@@ -1,4 +1,5 @@
-// The part of Runner that makes room for a command which needs much memory at once (growth.h).
+// The part of Runner that asks for a command's memory (request_memory.h), and makes room for its
+// data (growth.h).
 //
 // A handler cannot evict, because it holds references to entries. So it replies that it lacks
 // memory, and changes nothing. The runner then evicts, takes the reply back and runs the command
@@ -9,9 +10,14 @@
 #include <utility>
 
 #include "absl/cleanup/cleanup.h"
+#include "engine/base/cover.h"
 #include "engine/command/access.h"
 #include "engine/command/command_budget.h"
 #include "engine/exec/admit/cold_gate.h"
+#include "engine/exec/admit/command_gate.h"
+#include "engine/exec/admit/command_service.h"
+#include "engine/exec/admit/gates.h"
+#include "engine/exec/memory/admission.h"
 #include "engine/exec/memory/memory_budget.h"
 #include "engine/exec/memory/tier_account.h"
 #include "engine/exec/run/runner.h"
@@ -19,16 +25,156 @@
 namespace norn {
 namespace {
 
-// A command that builds its result element by element learns its size only gradually.
-constexpr uint8_t kGrowthRetriesMax = 12;
+// Tells whether the command adds data, or runs a transaction that does.
+bool AddsData(const CommandSpec& spec, const Session& session) {
+  return (FlagsWithQueue(spec, session) & kDenyOom) != 0 && !session.from_primary;
+}
 
-bool EndsWithLackOfMemory(std::string_view replies) {
-  if (!replies.ends_with("\r\n")) return false;
-  replies.remove_suffix(2);
-  return replies.ends_with(kNoRoomInProcess);
+// Tells whether debug-refuse-permits refuses this request for memory.
+bool DrawsRefusal(ExecutorState& state, const CommandSpec& spec, const Session& session) {
+  const auto odds = static_cast<uint64_t>(state.options().debug_refuse_permits);
+  if (odds == 0 || !AddsData(spec, session) || !state.eviction_random.OneIn(odds)) return false;
+  NORN_COVER("permit_refused");
+  return true;
 }
 
 }  // namespace
+
+// ---- the permit of a request ----
+
+[[gnu::noinline]] uint64_t Runner::CostOfRequest(const CommandRef& command,
+                                                 const Session& session) const {
+  // A registration is a watched key, a subscription, a wait for a key, a rule or a definition. It
+  // takes more than a stored element, and keeps its name in several places.
+  constexpr uint64_t kRegistrationBytes = 352;
+  constexpr uint64_t kCopiesOfName = 5;
+  const CommandSpec& spec = *command.spec;
+  if (session.from_primary || IsQueued(spec, session)) return 0;
+  uint64_t bytes = RequestCost(state_, command.request_bytes, command.word_count);
+  if (spec.Has(kRunsMulti)) {
+    bytes += RequestCost(state_, session.transaction.queued_bytes, session.transaction.queued_args);
+  } else if (spec.Has(kBlocking) ||
+             (spec.placement != Placement::kKeys && spec.placement != Placement::kScript &&
+              spec.placement != Placement::kChannel)) {
+    bytes += (spec.Has(kHearsPatterns) ? 2 : 1) * kRegistrationBytes * command.word_count +
+             kCopiesOfName * command.request_bytes;
+  }
+  const bool is_drawn = state_.options().debug_refuse_permits != 0 && AddsData(spec, session);
+  return is_drawn || bytes > std::max(state_.budget.step_bytes, kSmallRequestBytes.value()) ? bytes
+                                                                                            : 0;
+}
+
+bool Runner::TakePermit(const CommandRef& command, Session& session, const ReplySink& sink) {
+  const CommandSpec& spec = *command.spec;
+  const uint64_t bytes = CostOfRequest(command, session);
+  const uint64_t input_bytes = command.request_bytes + session.transaction.queued_bytes;
+  if (!DrawsRefusal(state_, spec, session)) {
+    if (AwaitPermit(state_, session, permit_, bytes, input_bytes, [&] { return sink.Gone(); }))
+      return true;
+    const bool is_plain_write = spec.Has(kDenyOom) && spec.placement == Placement::kKeys;
+    if (is_plain_write && !sink.Gone()) {
+      SparedKeys own;
+      for (const KeyPosition& position : FindKeysForAccess(spec, command.Words()))
+        own.Add(state_.view().MakeKey(command.words[position.word]).hash);
+      RestartClock();
+      norn::MakeRoomFor(state_, *this, {},
+                        {.bytes = bytes,
+                         .data_bytes = input_bytes,
+                         .evicted_bytes_max = DataLimit(state_) / 2,
+                         .spared = &own});
+      Settle();
+      if (permit_.Restate(bytes, Ceiling::kMax)) return true;
+    }
+  }
+  ++state_.stats.requests_rejected_memory;
+  return false;
+}
+
+// ---- the permit of a handler ----
+
+uint64_t Runner::HandlerMemory::Reserve(uint64_t needed, std::string* error) {
+  asked_bytes = needed;
+  const uint64_t small_bytes = kSmallRequestBytes.value();
+  if (needed <= small_bytes) return small_bytes;
+  const Session& session = context->session;
+  const RunOptions& options = runner_.options_;
+  bool is_refused = false;
+  if (session.from_primary) {
+    // A primary's command is refused once if its memory lies in sparse pages.
+    is_refused = context->data_bytes != 0 && state_.condition.replica && runner_.retries_ == 0 &&
+                 NeedsCompaction(state_, needed);
+    if (!is_refused) return UINT64_MAX;
+  } else if (context->data_bytes != 0 || context->spec->Has(kDenyOom)) {
+    // A cache evicts for what is stored. Another node must leave room for its buffers for good.
+    const uint64_t stored = context->data_bytes != 0 ? context->data_bytes : needed;
+    const bool must_fit = !EvictsForGrowth(state_) && !(options.in_script && options.has_written);
+    const uint64_t others = state_.memory->requests().Load(state_.env.executor());
+    is_refused =
+        (must_fit && !DataMayGrow(state_, stored + SaturatingSub(others, reserved_bytes()))) ||
+        (!session.executing && DrawsRefusal(state_, *context->spec, session));
+  }
+  if (is_refused) {
+    if (error->empty() && !session.from_primary) ++state_.stats.requests_rejected_memory;
+    *error = kNoRoomInProcess;
+    return 0;
+  }
+  uint64_t request_bytes = 0;
+  for (const std::string_view word : context->words) request_bytes += word.size();
+  terms() = {.is_capped = false,
+             .has_written = options.has_written,
+             .has_turn = runner_.permit_.bytes() != 0,
+             .covered_bytes = std::min(request_bytes, runner_.permit_.bytes())};
+  return RequestMemory::Reserve(needed, error);
+}
+
+[[gnu::noinline]] bool Runner::TakeForIndexesAndTier(CommandContext& context,
+                                                     const CommandRef& command) {
+  if (context.session.from_primary)
+    return true;  // its indexing and its gate wait for memory instead
+  const CommandSpec& spec = *command.spec;
+  const DbIndex db = context.session.db;
+  // The ordinary check of maxmemory covers a command that costs less.
+  const uint64_t small_bytes = state_.budget.budget_bytes / 16;
+  uint64_t bytes = 0;
+  if (spec.Has(kWrite) && state_.indexes != nullptr && state_.indexes->active())
+    bytes = state_.indexes->BytesForWrite(spec, command.Words(), db, small_bytes);
+  // V9 of engine/tier/rules.md. MGET settles its values key by key.
+  const bool has_one_key = spec.simple_keys && spec.first_key == spec.last_key;
+  if (state_.tier != nullptr && !has_one_key && !spec.Has(kPausesBetweenKeys))
+    bytes += ColdBytesOf(command, db, HeldBy(command), state_);
+  return bytes <= small_bytes || TakeForData(context, bytes);
+}
+
+[[gnu::noinline]] bool Runner::RetryWithRoom(const CommandRef& command, CommandContext& context,
+                                             size_t reply_before, uint64_t changes_before) {
+  const CommandSpec& spec = *command.spec;
+  const uint64_t bytes = std::exchange(handler_memory_.asked_bytes, 0);
+  // The data counts before its permit ends, since its pages may not be resident yet.
+  if (spec.Has(kWrite) && state_.budget.on()) CountWrite(TouchedBy(command));
+  handler_memory_.End();
+  if (context.data_bytes == 0 || retries_ != 0) return false;
+  if (context.session.from_primary) {
+    Compact(state_, *this, HeldBy(command));
+  } else {
+    // A write without keys may hold no lock, so its changes are not counted.
+    const bool has_changed =
+        spec.Has(kWrite) && (spec.key_spec_count == 0 || Changes(command) != changes_before);
+    const bool is_in_steps = context.next != nullptr && context.next->begun;
+    if (!state_.budget.on() || has_changed || is_in_steps ||
+        !MakeRoomForCommand(command, context.session.db,
+                            {.bytes = bytes, .data_bytes = context.data_bytes}))
+      return false;
+  }
+  ByteBuffer& out = context.reply.out();
+  if (!out.exceeded()) out.Truncate(out.size() - (out.whole_bytes() - reply_before));
+  ++retries_;
+  const absl::Cleanup end = [this] { --retries_; };
+  RestartClock();
+  Run(command, context.session, context.reply);
+  return true;
+}
+
+// ---- making room ----
 
 bool Runner::MakeRoomFor(Growth growth) {
   growth.spared = options_.spared;
@@ -41,15 +187,13 @@ void Runner::CompactFor(uint64_t bytes) {
   if (NeedsCompaction(state_, bytes)) Compact(state_, *this, {});
 }
 
-bool Runner::MakeRoomForCommand(const CommandRef& command, DbIndex db, uint64_t bytes) {
-  if (retries_ == kGrowthRetriesMax || !EvictsForGrowth(state_)) return false;
+bool Runner::MakeRoomForCommand(const CommandRef& command, DbIndex db, Growth growth) {
   // A group that began before the node could evict has not listed its keys.
-  if (options_.effects != nullptr && options_.spared == nullptr) return false;
+  if (!EvictsForGrowth(state_) || (options_.effects != nullptr && options_.spared == nullptr))
+    return false;
   const std::span<const uint32_t> held = HeldBy(command);
   SparedKeys own;
-  Growth growth{.bytes = bytes,
-                .data_bytes_min = command.spec->Has(kTakesPayload) ? DataLimit(state_) / 2 : 0,
-                .spared = options_.spared != nullptr ? options_.spared : &own};
+  growth.spared = options_.spared != nullptr ? options_.spared : &own;
   for (const KeyPosition& position : FindKeysForAccess(*command.spec, command.Words())) {
     const Key key = state_.view().MakeKey(command.words[position.word]);
     if (own.Has(key.hash)) continue;
@@ -58,65 +202,7 @@ bool Runner::MakeRoomForCommand(const CommandRef& command, DbIndex db, uint64_t 
     const EntryRef found = state_.view().DbFor(key, db).Peek(key);
     if (found && (position.flags & kKeyOw) == 0) growth.source_bytes += found->OutsideBytes();
   }
-  // A result that was refused before is still growing, so it gets more if that is possible.
-  for (const uint64_t more : {bytes / 2, bytes / 8}) {
-    growth.bytes = bytes + more;
-    if (retries_ > 0 && norn::MakeRoomFor(state_, *this, held, growth)) return true;
-  }
-  growth.bytes = bytes;
   return norn::MakeRoomFor(state_, *this, held, growth);
-}
-
-[[gnu::noinline]] bool Runner::RetryWithRoom(const CommandRef& command, CommandContext& context,
-                                             size_t reply_before, uint64_t changes_before) {
-  const uint64_t bytes = std::exchange(state_.budget.refused_bytes, 0);
-  ByteBuffer& out = context.reply.out();
-  if (bytes == 0 || !EndsWithLackOfMemory(out.view())) return false;
-  if (context.session.from_primary) {
-    if (!context.may_await_room) return false;
-    Compact(state_, *this, HeldBy(command));
-  } else {
-    // A write without keys may hold no lock, so its changes are not counted.
-    const bool has_changed = command.spec->Has(kWrite) && (command.spec->key_spec_count == 0 ||
-                                                           Changes(command) != changes_before);
-    const bool is_in_steps = context.next != nullptr && context.next->begun;
-    if (has_changed || is_in_steps || !MakeRoomForCommand(command, context.session.db, bytes))
-      return false;
-  }
-  out.Truncate(out.size() - (out.whole_bytes() - reply_before));
-  RunAgain(command, context.session, context.reply);
-  return true;
-}
-
-[[gnu::noinline]] bool Runner::RunsWithRoomForIndexes(const CommandRef& command, Session& session,
-                                                      ReplyWriter& reply) {
-  if (session.from_primary) return false;  // its indexing waits for memory instead
-  // The ordinary check of maxmemory covers a write that costs less.
-  const uint64_t small_bytes = state_.budget.budget_bytes / 16;
-  const uint64_t bytes =
-      state_.indexes->BytesForWrite(*command.spec, command.Words(), session.db, small_bytes);
-  if (bytes <= small_bytes || BudgetAllowsGrowth(state_, bytes)) return false;
-  RunWithRoomFor(bytes, command, session, reply);
-  return true;
-}
-
-// V9 of engine/tier/rules.md. MGET settles its values key by key.
-[[gnu::noinline]] bool Runner::RunsWithRoomForColdValues(const CommandRef& command,
-                                                         Session& session, ReplyWriter& reply) {
-  const CommandSpec& spec = *command.spec;
-  const bool has_one_key = spec.simple_keys && spec.first_key == spec.last_key;
-  if (has_one_key || spec.Has(kPausesBetweenKeys) || session.from_primary || !state_.budget.on())
-    return false;
-  const uint64_t bytes = ColdBytesOf(command, session.db, HeldBy(command), state_);
-  if (bytes <= state_.budget.budget_bytes / 16 || BudgetAllowsGrowth(state_, bytes)) return false;
-  RunWithRoomFor(bytes, command, session, reply);
-  return true;
-}
-
-void Runner::RunWithRoomFor(uint64_t bytes, const CommandRef& command, Session& session,
-                            ReplyWriter& reply) {
-  if (MakeRoomForCommand(command, session.db, bytes)) return RunAgain(command, session, reply);
-  Refuse(command.spec, kNoRoomInProcess, reply);
 }
 
 [[gnu::noinline]] void Runner::SettleLateValues(const CommandRef& command) {
@@ -130,14 +216,6 @@ bool Runner::AwaitTierIfAllowed(uint64_t bytes, std::span<const uint32_t> held,
   if (yields())
     Aside([&] { has_room = state_.tier->AwaitRoomLending(state_, bytes, held, spared); });
   return has_room;
-}
-
-[[gnu::noinline]] void Runner::RunAgain(const CommandRef& command, Session& session,
-                                        ReplyWriter& reply) {
-  ++retries_;
-  const absl::Cleanup end = [this] { --retries_; };
-  RestartClock();
-  Run(command, session, reply);
 }
 
 }  // namespace norn

@@ -26,7 +26,7 @@ std::optional<uint64_t> BitOffsetAt(CommandContext& c, size_t at, uint32_t field
       number && !__builtin_mul_overflow(*number, counts_fields ? field_bits : 1, &offset) &&
       offset >= 0 && (c.session.from_primary || offset / 8 < c.options.proto_max_bulk_len);
   if (valid && c.spec->Has(kWrite) &&
-      RefusesStringLength(c, c.KeyAt(1), static_cast<uint64_t>(offset) / 8)) {
+      !TakeForString(c, c.KeyAt(1), (static_cast<uint64_t>(offset) + field_bits) / 8 + 1)) {
     return std::nullopt;
   }
   if (valid) return static_cast<uint64_t>(offset);
@@ -220,7 +220,10 @@ void BitOp(CommandContext& c) {
     if (source != nullptr && source->IsCompressed())
       expanded_bytes_max = std::max(expanded_bytes_max, sizes.back());
   }
-  if (RefusesCopyOf(c, 3, c.count())) return;
+  // The result is built first, and the key gets a copy.
+  const size_t bytes = std::ranges::max(sizes);
+  const uint64_t effect_bytes = is_of_redis ? BytesOfEffects(c, bytes, 0) : 0;
+  if (!TakeForData(c, bytes, bytes + expanded_bytes_max + effect_bytes)) return;
   StringScratch scratch;
   const std::string result = bit_ops::Combine(
       *operation, sizes, expanded_bytes_max, [&](size_t i) { return sources[i]->String(scratch); });

@@ -13,7 +13,6 @@
 #include "engine/command/command_budget.h"
 #include "engine/command/module_replies.h"
 #include "engine/command/replies.h"
-#include "engine/command/result_growth.h"
 
 namespace norn {
 namespace {
@@ -50,13 +49,12 @@ uint64_t BytesForNextItem(const BloomValue& filter, uint64_t bytes_max) {
 }
 
 // `counted_bytes`: the part of the filter that the node's memory counts already.
-Added AddItems(const CommandContext& c, BloomValue& filter, std::span<const BloomHash> items,
+Added AddItems(CommandContext& c, BloomValue& filter, std::span<const BloomHash> items,
                uint64_t counted_bytes) {
   const uint64_t bytes_max = BloomBytesMax(c);
-  GrowthCheck growth = GrowthCheckOfItems(c);
   const auto add = [&](BloomHash item) {
     const uint64_t more = BytesForNextItem(filter, bytes_max);
-    const bool fits = more == 0 || growth.Allows(filter.UsedBytes() - counted_bytes + more);
+    const bool fits = more == 0 || AskForItems(c, filter.UsedBytes() - counted_bytes + more);
     return fits ? filter.Add(item, bytes_max) : kNoRoomInProcess;
   };
   Added added;
@@ -220,7 +218,7 @@ void CreateBloomFilter(CommandContext& c, const Key& key, const BloomSettings& s
                        BloomItems items) {
   std::unique_ptr<BloomValue> filter = MakeFilter(settings, BloomBytesMax(c));
   if (filter == nullptr) return c.reply.Error(kBloomTooLarge);
-  if (RefusesGrowth(c, filter->UsedBytes())) return;
+  if (!TakeForData(c, filter->UsedBytes())) return;
   std::string header;  // of the empty filter
   if (settings.for_redis) header = static_cast<const RedisBloomFilter&>(*filter).Header();
   const Added added = AddItems(c, *filter, HashesOf(c, *filter, items.first), 0);

@@ -13,6 +13,10 @@ namespace norn {
 
 inline constexpr std::string_view kWrongPassword =
     "WRONGPASS invalid username-password pair or user is disabled.";
+// Each CLIENT LIST copies a client's name, library and version several times.
+inline constexpr size_t kClientAttributeBytesMax = size_t{64} * 1024;
+inline constexpr std::string_view kLongClientAttribute =
+    "ERR A client's name, library or version can have at most 65536 bytes.";
 inline constexpr std::string_view kBadClientName =
     "ERR Client names cannot contain spaces, newlines or special characters.";
 

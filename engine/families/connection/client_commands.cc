@@ -109,6 +109,7 @@ void ClientKill(CommandContext& c) {
 
 void ClientSetName(CommandContext& c) {
   if (!IsClientAttribute(c.word(2))) return c.reply.Error(kBadClientName);
+  if (c.word(2).size() > kClientAttributeBytesMax) return c.reply.Error(kLongClientAttribute);
   c.session.name = c.word(2);
   c.reply.Ok();
 }
@@ -127,6 +128,7 @@ void ClientSetInfo(CommandContext& c) {
     return c.reply.Error(fmt::format(
         "ERR {} cannot contain spaces, newlines or special characters.", UpToNul(c.word(2))));
   }
+  if (c.word(3).size() > kClientAttributeBytesMax) return c.reply.Error(kLongClientAttribute);
   (is_name ? c.session.library_name : c.session.library_version) = c.word(3);
   if (is_name) c.session.library = LibraryOf(c.word(3));
   c.reply.Ok();

@@ -84,6 +84,8 @@ std::optional<HelloWords> ParseHello(CommandContext& c) {
         c.reply.Error(kBadClientName);
         return std::nullopt;
       }
+      if (c.word(at + 1).size() > kClientAttributeBytesMax)
+        return c.reply.Error(kLongClientAttribute), std::nullopt;
       hello.name = c.word(++at);
     } else {
       c.reply.Error(fmt::format("ERR Syntax error in HELLO option '{}'", UpToNul(c.word(at))));

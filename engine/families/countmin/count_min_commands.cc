@@ -29,7 +29,7 @@ void Create(CommandContext& c, const Key& key, CountMinSketch::Shape shape) {
   if (shape.width > INT64_MAX / shape.depth) return c.reply.Error("CMS: invalid init arguments");
   std::unique_ptr<CountMinSketch> sketch = CountMinSketch::Make(shape);
   if (sketch == nullptr) return c.reply.Error("CMS: Insufficient memory to create the key");
-  if (RefusesGrowth(c, sketch->UsedBytes())) return;
+  if (!TakeForData(c, sketch->UsedBytes())) return;
   kSketches.Store(c, key, {}, std::move(sketch));
   c.reply.Ok();
 }

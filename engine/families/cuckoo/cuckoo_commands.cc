@@ -10,7 +10,6 @@
 #include "engine/base/words.h"
 #include "engine/command/arguments.h"
 #include "engine/command/command_budget.h"
-#include "engine/command/result_growth.h"
 #include "engine/families/cuckoo/cuckoo_handlers.h"
 #include "engine/families/cuckoo/cuckoo_words.h"
 
@@ -55,14 +54,13 @@ void ReplyOne(CommandContext& c, const Addition& how, int added) {
 size_t AddEach(CommandContext& c, const Addition& how, CuckooFilter& filter,
                uint64_t counted_bytes) {
   if (!how.single) c.reply.Array(c.count() - how.first);
-  GrowthCheck growth = GrowthCheckOfItems(c);
   size_t changes = 0;
   for (size_t i = how.first; i < c.count(); ++i) {
     const uint64_t hash = CuckooFilter::HashOf(c.word(i));
     const bool is_there = how.only_new && filter.CountOf(hash) > 0;
     bool is_added = !is_there && filter.AddInPlace(hash);
     if (const uint64_t more = is_there || is_added ? 0 : filter.NextTableBytes(); more != 0) {
-      if (!growth.Allows(filter.UsedBytes() - counted_bytes + more)) {
+      if (!AskForItems(c, filter.UsedBytes() - counted_bytes + more)) {
         for (size_t rest = i; rest < c.count(); ++rest) c.reply.Error(kNoRoomInProcess);
         // A replica would add the refused items.
         if (changes > 0) c.effect.Instead(c.words.first(i));
@@ -82,7 +80,7 @@ void AddItems(CommandContext& c, const Addition& how) {
   if (!found && how.may_create) {
     std::unique_ptr<CuckooFilter> filter = CuckooFilter::Make(how.capacity, {});
     if (filter == nullptr) return c.reply.Error("ERR Insufficient memory to create filter");
-    if (RefusesGrowth(c, filter->UsedBytes())) return;
+    if (!TakeForData(c, filter->UsedBytes())) return;
     AddEach(c, how, *filter, 0);
     return kCuckooFilters.Store(c, key, {}, std::move(filter));
   }
@@ -158,7 +156,7 @@ void CfReserve(CommandContext& c) {
   std::unique_ptr<CuckooFilter> filter = CuckooFilter::Make(
       *capacity, {.bucket_size = *bucket_size, .moves_max = *moves, .expansion = *expansion});
   if (filter == nullptr) return c.reply.Error("ERR Insufficient memory to create filter");
-  if (RefusesGrowth(c, filter->UsedBytes())) return;
+  if (!TakeForData(c, filter->UsedBytes())) return;
   kCuckooFilters.Store(c, key, {}, std::move(filter));
   c.reply.Ok();
 }

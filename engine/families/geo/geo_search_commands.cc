@@ -5,7 +5,6 @@
 #include <vector>
 
 #include "engine/command/arguments.h"
-#include "engine/command/result_growth.h"
 #include "engine/command/typed_key.h"
 #include "engine/families/geo/geo_handlers.h"
 #include "engine/families/geo/geo_query.h"
@@ -27,7 +26,7 @@ struct Hit {
 };
 
 struct Hits {
-  GrowthCheck growth;
+  RequestBudget& memory;
   std::vector<Hit> all = {};
   uint64_t bytes = 0;
 };
@@ -49,7 +48,7 @@ void SearchCell(const ZsetReader& reader, const geo::Cell& cell, const geo::Shap
     hit.member = member.name.ToString();
     hit.found_as = hits->all.size();
     hits->bytes += sizeof(Hit) + hit.member.size();
-    if (!hits->growth.Allows(hits->bytes)) return false;
+    if (!hits->memory.Reach(hits->bytes)) return false;
     hits->all.push_back(std::move(hit));
     return limit == 0 || hits->all.size() < limit;
   });
@@ -63,7 +62,7 @@ void Search(const ZsetReader& reader, const GeoQuery& query, Hits* hits) {
   for (size_t i = 0; i < cells.size(); ++i) {
     // Where cells are halves of the world, the neighbours on either side are the same. Valkey: the middle is not compared.
     if (cells[i].steps == 0 || cells[i] == before) continue;
-    if (hits->growth.refused() || (limit != 0 && hits->all.size() >= limit)) break;
+    if (hits->memory.refused() || (limit != 0 && hits->all.size() >= limit)) break;
     SearchCell(reader, cells[i], query.shape, reach, limit, hits);
     if (i > 0) before = cells[i];
   }
@@ -134,8 +133,8 @@ void StoreHits(CommandContext& c, const GeoQuery& query, const GeoSyntax& syntax
   for (const Hit& hit : hits) longest_bytes = std::max(longest_bytes, hit.member.size());
   if (!hits.empty()) writer.Expect(hits.size(), longest_bytes);
   for (const Hit& hit : hits) {
-    if (!found.growth.Allows(found.bytes + UsedBytesOf(result) + hit.member.size())) {
-      return c.reply.Error(kNoRoomInProcess);
+    if (!c.memory.Reach(found.bytes + result.UsedBytes() + hit.member.size())) {
+      return c.reply.Error(c.memory.error());
     }
     writer.Set(hit.member, ScoreOf(query, hit));
   }
@@ -151,9 +150,9 @@ void Run(CommandContext& c, const GeoSyntax& syntax) {
   if (!found) return;
   const std::optional<GeoQuery> query = ReadGeoQuery(c, syntax, *found);
   if (!query) return;
-  Hits hits{.growth = GrowthCheckOf(c)};
+  Hits hits{.memory = c.memory};
   if (*found) Search(ZsetReader(**found), *query, &hits);
-  if (hits.growth.refused()) return c.reply.Error(kNoRoomInProcess);
+  if (c.memory.refused()) return c.reply.Error(c.memory.error());
   Arrange(*query, &hits.all);
   query->store_at != 0 ? StoreHits(c, *query, syntax, hits) : ReplyHits(c, *query, hits.all);
 }

@@ -10,6 +10,7 @@
 #include "engine/base/plant.h"
 #include "engine/command/arguments.h"
 #include "engine/command/collection_scan.h"
+#include "engine/command/command_budget.h"
 #include "engine/command/repeated_draw.h"
 #include "engine/command/typed_key.h"
 #include "engine/families/hashes/expired_fields.h"
@@ -81,15 +82,22 @@ NameAndValue CopyOf(const HashField& field) {
   return {field.name.ToString(), field.value.ToString()};
 }
 
-// `count` different fields, or all there are; each choice equally likely.
-std::vector<NameAndValue> DrawDifferent(const HashReader& reader, size_t count, Prng& prng) {
+bool TakeForCopyOf(CommandContext& c, const HashField& field) {
+  PackedScratch scratch;
+  return TakeForCopy(c, field.name.View(scratch).size()) &&
+         TakeForCopy(c, field.value.View(scratch).size());
+}
+
+// `count` different fields, or all there are; each choice equally likely. Fewer if c.memory refuses.
+std::vector<NameAndValue> DrawDifferent(CommandContext& c, const HashReader& reader, size_t count,
+                                        Prng& prng) {
   std::vector<NameAndValue> drawn;
   size_t seen = 0;
   // Reservoir sampling (Vitter 1985): what has expired does not count, so the number is known only at the end.
   reader.ForEach([&](const HashField& field) {
     ++seen;
     if (drawn.size() < count) {
-      drawn.push_back(CopyOf(field));
+      if (TakeForCopyOf(c, field)) drawn.push_back(CopyOf(field));
     } else if (const size_t at = prng.Below(seen); at < count) {
       drawn[at] = CopyOf(field);
     }
@@ -135,7 +143,8 @@ void RandFieldCount(CommandContext& c, int64_t count, bool with_values) {
     });
   }
   std::vector<NameAndValue> drawn;
-  if (*hash && count > 0) drawn = DrawDifferent(**hash, static_cast<size_t>(count), prng);
+  if (*hash && count > 0) drawn = DrawDifferent(c, **hash, static_cast<size_t>(count), prng);
+  if (c.memory.refused()) return c.reply.Error(c.memory.error());
   ReplyDrawn(c, drawn, with_values);
 }
 
@@ -295,6 +304,7 @@ void HScan(CommandContext& c) {
     PackedScratch scratch;
     const std::string_view name = field.name.View(scratch);
     if (!scan->Wants(name)) return;
+    if (!(scan->names_only ? TakeForCopy(c, name.size()) : TakeForCopyOf(c, field))) return;
     if (erases && field.deadline_ms != Field::kNoDeadline && field.deadline_ms <= c.moment.now_ms) {
       expired.emplace_back(name);
       return;
@@ -302,6 +312,7 @@ void HScan(CommandContext& c) {
     words.emplace_back(name);
     if (!scan->names_only) words.push_back(field.value.ToString());
   });
+  if (c.memory.refused()) return c.reply.Error(c.memory.error());
   if (erases) {
     EraseExpiredFields(c, c.KeyAt(1),
                        std::vector<std::string_view>(expired.begin(), expired.end()));

@@ -83,7 +83,7 @@ Selected SelectForWrite(const CommandContext& c, std::string_view text, Selector
     selector.DropRepeated();
     return {.error = error, .legacy = path.legacy};
   }
-  RedisSelection selection = SelectAsRedis(selector.document(), text, {});
+  RedisSelection selection = SelectAsRedis(selector.document(), text, {.memory = &c.memory});
   Selected selected = {.error = selection.error, .legacy = selection.legacy};
   if (!selected.error.empty()) return selected;
   const bool sets = selector.purpose() == Purpose::kSet;
@@ -107,12 +107,13 @@ Selected SelectForWrite(const CommandContext& c, std::string_view text, Selector
 }
 
 ErrorText FindValues(const Document& document, std::string_view text, PathRules rules, Found* found,
-                     bool as_jsonpath) {
+                     RequestBudget* memory, bool as_jsonpath) {
   const bool reads_names_alike =
       rules == PathRules::kValkey || (!text.empty() && text.find_first_of("~*") == text.npos);
   if (reads_names_alike && FollowNames(document, text, found)) return kNoError;
   if (rules == PathRules::kRedis) {
-    const RedisSelection selection = SelectAsRedis(document, text, {.wants_places = false});
+    const RedisSelection selection =
+        SelectAsRedis(document, text, {.wants_places = false, .memory = memory});
     found->legacy = selection.legacy && !as_jsonpath;
     for (const Match& match : selection.matches) found->values.push_back(match.value);
     return selection.error;
@@ -120,7 +121,7 @@ ErrorText FindValues(const Document& document, std::string_view text, PathRules 
   Path path = ParsePath(text);
   path.legacy &= !as_jsonpath;
   found->legacy = path.legacy;
-  Selector selector(document, Purpose::kRead);
+  Selector selector(document, Purpose::kRead, memory);
   const ErrorText error = selector.Select(path);
   for (const Match& match : selector.matches()) found->values.push_back(match.value);
   // In JSONPath a way that leads nowhere finds nothing.
@@ -130,7 +131,8 @@ ErrorText FindValues(const Document& document, std::string_view text, PathRules 
 std::optional<Found> FindValues(CommandContext& c, const Document& document,
                                 std::string_view path) {
   Found found;
-  if (const ErrorText error = FindValues(document, path, PathRulesOf(c), &found); !error.empty()) {
+  if (const ErrorText error = FindValues(document, path, PathRulesOf(c), &found, &c.memory);
+      !error.empty()) {
     c.reply.Error(error);
     return std::nullopt;
   }
@@ -174,7 +176,7 @@ std::optional<Targets> FindTargets(CommandContext& c, std::string_view text, con
   const std::optional<DocumentKey> key = FindDocumentForWrite(c, 1);
   if (!key) return std::nullopt;
   if (key->document == nullptr) return fail(kKeyNotThere);
-  Selector selector(*key->document, Purpose::kChange);
+  Selector selector(*key->document, Purpose::kChange, &c.memory);
   const Selected path = SelectForWrite(c, text, selector);
   const bool ignored = wanted.may_be_nowhere && !path.legacy && !IsFatal(path.error);
   if (!path.error.empty() && !ignored) return fail(path.error);

@@ -67,9 +67,9 @@ struct Found {
 
 // The values of `document` at a path. nullopt: the error is replied.
 std::optional<Found> FindValues(CommandContext& c, const Document& document, std::string_view path);
-// The same without a reply. `as_jsonpath`: whatever it begins with.
+// The same without a reply. `memory` may be null. `as_jsonpath`: whatever it begins with.
 ErrorText FindValues(const Document& document, std::string_view path, PathRules rules, Found* found,
-                     bool as_jsonpath = false);
+                     RequestBudget* memory, bool as_jsonpath = false);
 
 // What a command asks of values, and the error where the legacy dialect finds none of that kind; kNoError: that is none.
 struct Wanted {

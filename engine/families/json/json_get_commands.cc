@@ -32,7 +32,8 @@ void PrintValues(const Document& document, const std::vector<Value>& values, con
 ErrorText PrintAt(const Document& document, std::string_view path, PathRules rules,
                   const Format& format, std::string* out) {
   Found found;
-  if (const ErrorText error = FindValues(document, path, rules, &found); !error.empty())
+  if (const ErrorText error = FindValues(document, path, rules, &found, format.budget);
+      !error.empty())
     return error;
   if (!found.legacy) {
     PrintValues(document, found.values, format, 0, out);
@@ -51,7 +52,7 @@ ErrorText PrintAtAll(const Document& document, const std::vector<std::string_vie
   *out += '{';
   for (size_t i = 0; i < paths.size() && MayGrow(format, *out); ++i) {
     Found found;
-    const ErrorText error = FindValues(document, paths[i], rules, &found, !legacy);
+    const ErrorText error = FindValues(document, paths[i], rules, &found, format.budget, !legacy);
     if (legacy ? !error.empty() : IsFatal(error)) return error;
     if (i > 0) *out += ',';
     PrintLineEnd(format, 1, out);

@@ -101,8 +101,8 @@ std::optional<Answer> FindOrNull(CommandContext& c, bool in_array = false) {
   Answer answer = {key->document, {}};
   ErrorText error = kPathNotThere;
   if (key->document != nullptr) {
-    error =
-        FindValues(*key->document, c.count() == 3 ? c.word(2) : ".", PathRulesOf(c), &answer.found);
+    error = FindValues(*key->document, c.count() == 3 ? c.word(2) : ".", PathRulesOf(c),
+                       &answer.found, &c.memory);
     if (error.empty() && answer.found.legacy && answer.found.values.empty()) error = kPathNotThere;
   }
   const bool is_null = error == kInvalidPath || error == kPathNotThere;

@@ -78,7 +78,7 @@ ErrorText LimitError(const CommandContext& c, const Selector& selector, size_t v
 // Returns why `text` cannot be set at a path of a document, which does not change.
 ErrorText WhyNotWithin(const CommandContext& c, const Document& document,
                        std::string_view path_text, std::string_view text) {
-  Selector selector(document, Purpose::kSet);
+  Selector selector(document, Purpose::kSet, &c.memory);
   if (const Selected path = SelectForWrite(c, path_text, selector); !path.error.empty()) {
     return path.error;
   }
@@ -125,7 +125,7 @@ ExactPaths ExactPathsOf(const Selector& selector, std::string_view key) {
 // In a document that is there.
 SetResult SetWithin(CommandContext& c, const DocumentKey& key, std::string_view path_text,
                     std::string_view text, SetIf set_if, std::string_view event) {
-  Selector selector(*key.document, Purpose::kSet);
+  Selector selector(*key.document, Purpose::kSet, &c.memory);
   Selected path = SelectForWrite(c, path_text, selector);
   if (set_if == SetIf::kThere && path.error == kPathNotStatic) return {.refused = true};
   if (!path.error.empty()) return {path.error};
@@ -376,7 +376,7 @@ void Merge(CommandContext& c) {
     NotifyJson(c, "json.merge", key->key.bytes);
     return c.reply.Ok();
   }
-  Selector selector(*key->document, Purpose::kSet);
+  Selector selector(*key->document, Purpose::kSet, &c.memory);
   error = SelectForWrite(c, c.word(2), selector).error;
   if (!error.empty()) return c.reply.Error(error);
   error = LimitError(c, selector, DepthOf(patch->root()), c.word(3).size(),
@@ -402,7 +402,7 @@ void Del(CommandContext& c) {
     NotifyJson(c, "json.del", key->key.bytes);
     return c.reply.Integer(1);
   }
-  Selector selector(*key->document, Purpose::kErase);
+  Selector selector(*key->document, Purpose::kErase, &c.memory);
   const Selected path = SelectForWrite(c, c.word(2), selector);
   const ErrorText error = path.error;
   if (error == kInvalidPath || error == kPathNotThere) return c.reply.Integer(0);

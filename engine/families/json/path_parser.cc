@@ -2,6 +2,7 @@
 #include <charconv>
 #include <optional>
 
+#include "engine/base/request_budget.h"
 #include "engine/families/json/packed_value.h"
 #include "engine/families/json/parser.h"
 #include "engine/families/json/path.h"
@@ -494,10 +495,11 @@ Path ParsePath(std::string_view text) {
 
 bool IsFatal(ErrorText error) {
   if (error.empty()) return false;
-  constexpr ErrorText kFatal[] = {
-      kInvalidPath,    kInvalidMemberName, kInvalidNumber,     kInvalidIdentifier, kEmptyExpression,
-      kIndexNotNumber, kZeroStep,          kPathTooDeep,       kTooManyDescents,   kPathTooLong,
-      kTooManyRepeats, kUnreadablePath,    kUnreadablePattern, kTooManySteps};
+  constexpr ErrorText kFatal[] = {kInvalidPath,       kInvalidMemberName, kInvalidNumber,
+                                  kInvalidIdentifier, kEmptyExpression,   kIndexNotNumber,
+                                  kZeroStep,          kPathTooDeep,       kTooManyDescents,
+                                  kPathTooLong,       kTooManyRepeats,    kUnreadablePath,
+                                  kUnreadablePattern, kTooManySteps,      kNoRoomInProcess};
   for (const ErrorText fatal : kFatal) {
     if (error == fatal) return true;
   }

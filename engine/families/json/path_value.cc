@@ -13,7 +13,7 @@ bool IsValidPath(std::string_view path) { return ParsePath(path).error.empty(); 
 
 std::vector<Value> ValuesAt(const Document& document, std::string_view path) {
   Found found;
-  if (!FindValues(document, path, PathRules::kValkey, &found).empty()) return {};
+  if (!FindValues(document, path, PathRules::kValkey, &found, nullptr).empty()) return {};
   return std::move(found.values);
 }
 

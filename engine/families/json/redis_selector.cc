@@ -94,6 +94,7 @@ class RedisSelector {
   const RedisSelectOptions& options_;
   RedisEvaluation evaluation_;
   size_t values_max_ = SIZE_MAX;
+  size_t longest_list_ = 0;
   std::vector<Link> links_;
   std::map<size_t, Term> root_terms_;  // by expression
   bool has_clamped_index_ = false;
@@ -128,8 +129,15 @@ std::vector<RedisSelector::Node> RedisSelector::Follow(std::span<const RedisStep
 void RedisSelector::Emit(const Node& parent, Value item, size_t step, const Scope& scope,
                          std::vector<Node>* out) {
   constexpr size_t kLinksPerValueMax = 8;
+  constexpr size_t kUsualDepth = 4;
   if (out->size() >= values_max_ || links_.size() / kLinksPerValueMax >= values_max_) {
     evaluation_.error = kTooManyRepeats;
+  }
+  // The lists of earlier steps and tests are dropped, so only the longest list counts.
+  if (out->size() > longest_list_ && evaluation_.error.empty()) {
+    ++longest_list_;
+    if (!TakeForMatch(options_.memory, scope.links ? kUsualDepth : 0))
+      evaluation_.error = kNoRoomInProcess;
   }
   if (!evaluation_.Spend(1)) return;
   out->push_back({item, scope.links ? links_.size() : kNoLink});

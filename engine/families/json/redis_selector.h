@@ -23,6 +23,7 @@ struct RedisSelectOptions {
   RedisRelease release = RedisRelease::k8_10;
   // Patch releases have changed some filters. This asks for the first reading of `release`, instead of the latest of all releases.
   bool as_first_patch = false;
+  RequestBudget* memory = nullptr;  // for the matches
 };
 
 struct RedisSelection {

@@ -160,6 +160,8 @@ ErrorText Selector::Walk(Value node, size_t at) {
     if (!node || !error.empty()) return error;
   }
   if (!path_->error.empty()) return path_->error;
+  if (!TakeForMatch(memory_, purpose_ == Purpose::kRead ? 0 : place_.size()))
+    return kNoRoomInProcess;
   matches_.push_back({node, purpose_ == Purpose::kRead ? Place() : place_});
   return kNoError;
 }
@@ -179,6 +181,7 @@ ErrorText Selector::ToMember(Value* node, size_t at) {
   }
   if (purpose_ != Purpose::kSet || descended_) return kNoError;
   if (at + 1 < path_->steps.size()) return kPathNotThere;
+  if (!TakeForMatch(memory_, place_.size() + name.size())) return kNoRoomInProcess;
   Insertion insertion = {place_, PointerName(name)};
   if (inserted_.emplace(insertion.object, insertion.name).second) {
     insertions_.push_back(std::move(insertion));

@@ -10,6 +10,7 @@
 #include <utility>
 #include <vector>
 
+#include "engine/base/request_budget.h"
 #include "engine/families/json/document.h"
 #include "engine/families/json/path.h"
 
@@ -48,9 +49,17 @@ struct Insertion {
   friend bool operator==(const Insertion& a, const Insertion& b) = default;
 };
 
+// Takes from `memory`, which may be null, what one more match at `depth` costs until its command ends. False: that is refused.
+inline bool TakeForMatch(RequestBudget* memory, size_t depth) {
+  constexpr size_t kMatchBytes = 128;
+  constexpr size_t kStepBytes = 16;
+  return memory == nullptr || memory->Take(kMatchBytes + depth * kStepBytes);
+}
+
 class Selector {
  public:
-  Selector(const Document& document, Purpose purpose) : document_(document), purpose_(purpose) {}
+  Selector(const Document& document, Purpose purpose, RequestBudget* memory = nullptr)
+      : document_(document), purpose_(purpose), memory_(memory) {}
 
   // To be called once. An error of which not IsFatal: the path leads nowhere.
   ErrorText Select(const Path& path);
@@ -99,6 +108,7 @@ class Selector {
 
   const Document& document_;
   const Purpose purpose_;
+  RequestBudget* const memory_;
   const Path* path_ = nullptr;
   std::vector<Match> matches_;
   std::vector<Insertion> insertions_;

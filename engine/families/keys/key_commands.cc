@@ -8,7 +8,6 @@
 #include "engine/command/arguments.h"
 #include "engine/command/command_budget.h"
 #include "engine/command/node_control.h"
-#include "engine/command/result_growth.h"
 #include "engine/families/keys/key_handlers.h"
 #include "engine/families/keys/restored_value.h"
 #include "engine/families/linked_keys.h"
@@ -282,7 +281,7 @@ void Copy(CommandContext& c) {
   if (replaces && !options->replace) return c.reply.Integer(0);
   const Moment moment = WithoutTouch(c);
   const EntryRef found = source.FindForWrite(from, moment);
-  if (RefusesGrowth(c, found->PlainOutsideBytes())) return;
+  if (!TakeForData(c, found->PlainOutsideBytes())) return;
   const int64_t deadline_ms = found->deadline_ms();
   destination.Put(to, source.Copy(found), deadline_ms, moment);
   if (replaces) c.NotifyIn(options->db, config::kNotifyNew, "new", to.bytes);
@@ -294,7 +293,8 @@ void Dump(CommandContext& c) {
   const Key key = c.KeyAt(1);
   const EntryRef found = c.DbFor(key).Find(key, c.moment);
   if (!found) return c.reply.Null();
-  if (RefusesGrowth(c, found->PlainOutsideBytes())) return;
+  // The reply is a copy of the payload.
+  if (!c.memory.Take(2 * found->PlainOutsideBytes())) return c.reply.Error(c.memory.error());
   ByteBuffer payload;
   persist::AppendDumpPayload(*found, persist::RdbEncodeOptionsOf(c.options, c.moment.now_ms),
                              payload);
@@ -315,10 +315,10 @@ void Restore(CommandContext& c) {
   const std::optional<int64_t> deadline_ms = ReadDeadline(c, options->absolute);
   if (!deadline_ms) return;
   std::optional<RestoredValue> decoded_now;
-  RestoredValue& restored = c.session.restored != nullptr
-                                ? *c.session.restored
-                                : decoded_now.emplace(c.word(3), c.rules(), WorkPace(),
-                                                      c.session.from_primary, GrowthCheckOf(c));
+  RestoredValue& restored =
+      c.session.restored != nullptr
+          ? *c.session.restored
+          : decoded_now.emplace(c.word(3), c.rules(), WorkPace(), c.session.from_primary, c.memory);
   if (!restored.error().empty()) return c.reply.Error(restored.error());
   if (*deadline_ms != kNoDeadline && *deadline_ms <= c.moment.deleted_up_to_ms()) {
     NORN_COVER("past_restore");
@@ -360,7 +360,8 @@ void Migrate(CommandContext& c) {
     const Key key = c.keys.MakeKey(word);
     const EntryRef found = c.DbFor(key).FindForWrite(key, c.moment);
     if (!found) continue;
-    if (RefusesGrowth(c, kCopies * (payload_bytes + found->PlainOutsideBytes()))) return;
+    if (!c.memory.Reach(kCopies * (payload_bytes + found->PlainOutsideBytes())))
+      return c.reply.Error(c.memory.error());
     ByteBuffer payload;
     persist::AppendDumpPayload(*found, encode, payload);
     payload_bytes += payload.view().size();

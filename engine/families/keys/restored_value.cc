@@ -3,7 +3,6 @@
 #include <utility>
 
 #include "engine/base/check.h"
-#include "engine/command/command_budget.h"
 #include "engine/keyspace/entry_builder.h"
 #include "engine/persist/dump_payload.h"
 #include "engine/persist/rdb_input.h"
@@ -28,18 +27,18 @@ class LooseEntry {
 };
 
 // The work of decoding is counted in bytes, and serves as an estimate of the value's memory.
-std::optional<DetachedValue> DecodeWithin(GrowthCheck& growth, std::string_view payload,
+std::optional<DetachedValue> DecodeWithin(RequestBudget& memory, std::string_view payload,
                                           const TypeRules& rules, WorkPace pace) {
   struct DoesNotFit {};
   const size_t piece_bytes = persist::kDecodePieceBytes.value();
   uint64_t bytes = 0;
   WorkPace checked(piece_bytes, [&] {
     bytes += piece_bytes;
-    if (!growth.Allows(bytes)) throw DoesNotFit();
+    if (!memory.Reach(bytes)) throw DoesNotFit();
     pace.NoteWork(piece_bytes);
   });
   checked.set_size_check([&](uint64_t more) {
-    if (!growth.Allows(bytes + more)) throw DoesNotFit();
+    if (!memory.Reach(bytes + more)) throw DoesNotFit();
   });
   try {
     return persist::ReadDumpPayload(payload, rules, checked);
@@ -51,17 +50,17 @@ std::optional<DetachedValue> DecodeWithin(GrowthCheck& growth, std::string_view 
 }  // namespace
 
 RestoredValue::RestoredValue(std::string_view payload, const TypeRules& rules, const WorkPace& pace,
-                             bool from_primary, GrowthCheck growth)
+                             bool from_primary, RequestBudget& memory)
     : payload_bytes_(payload.size()) {
   const bool relaxed = rules.options.rdb_version_check == config::RdbVersionCheck::kRelaxed;
   if (!persist::DumpPayloadIsWhole(payload, relaxed, pace, from_primary)) {
     error_ = "ERR DUMP payload version or checksum are wrong";
     return;
   }
-  value_ = DecodeWithin(growth, payload, rules, pace);
+  value_ = DecodeWithin(memory, payload, rules, pace);
   if (value_) return;
-  if (growth.refused()) {
-    error_ = kNoRoomInProcess;
+  if (memory.refused()) {
+    error_ = memory.error();
     return;
   }
   const std::string why = persist::WhyUnsupported(payload);

@@ -9,8 +9,8 @@
 #include <string_view>
 
 #include "engine/base/byte_buffer.h"
-#include "engine/base/growth_check.h"
 #include "engine/base/knob.h"
+#include "engine/base/request_budget.h"
 #include "engine/base/work_pace.h"
 #include "engine/command/command.h"
 
@@ -26,9 +26,9 @@ inline bool HasLongPayload(const CommandSpec& spec, std::span<const std::string_
 // Each function parks or throws if `pace` does.
 class RestoredValue {
  public:
-  // Checks and decodes `payload`, unless `growth` refuses its value.
+  // Checks and decodes `payload`, unless `memory` refuses its value.
   RestoredValue(std::string_view payload, const TypeRules& rules, const WorkPace& pace,
-                bool from_primary, GrowthCheck growth);
+                bool from_primary, RequestBudget& memory);
 
   // Why the payload is refused; empty if it is not.
   std::string_view error() const { return error_; }

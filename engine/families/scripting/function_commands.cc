@@ -7,6 +7,7 @@
 #include "engine/base/plant.h"
 #include "engine/command/replies.h"
 #include "engine/command/script_control.h"
+#include "engine/families/scripting/compile_cost.h"
 #include "engine/families/scripting/script_errors.h"
 #include "engine/families/scripting/scripting_handlers.h"
 #include "engine/persist/dump_payload.h"
@@ -213,6 +214,7 @@ void FunctionLoad(CommandContext& c) {
     }
     replace = true;
   }
+  if (!c.memory.Take(BytesToCompile(c.word(c.count() - 1)))) return c.reply.Error(c.memory.error());
   const absl::StatusOr<LibraryPtr> library = c.scripts->AddLibrary(c.word(c.count() - 1), replace);
   if (!library.ok()) return ReplyFailure(c, "ERR ", library.status());
   PropagateLibraryChange(c);
@@ -227,6 +229,7 @@ void FunctionRestore(CommandContext& c) {
   if (!persist::DumpPayloadIsWhole(c.word(2), relaxed)) {
     return c.reply.Error("ERR DUMP payload version or checksum are wrong");
   }
+  if (!c.memory.Take(BytesToCompile(c.word(2)))) return c.reply.Error(c.memory.error());
   const absl::StatusOr<LibrarySet> libraries = RestoredLibraries(c, c.word(2), *policy);
   if (!libraries.ok()) return ReplyFailure(c, "ERR ", libraries.status());
   PublishLibraries(c, *libraries);

@@ -1,6 +1,7 @@
 #include "engine/command/command_budget.h"
 #include "engine/command/replies.h"
 #include "engine/command/script_control.h"
+#include "engine/families/scripting/compile_cost.h"
 #include "engine/families/scripting/script_errors.h"
 #include "engine/families/scripting/scripting_handlers.h"
 
@@ -57,7 +58,8 @@ void ScriptHelp(CommandContext& c) {
 void ScriptKillRunning(CommandContext& c) { ReplyKill(c, c.scripts->KillRunning(false), false); }
 
 void ScriptLoad(CommandContext& c) {
-  if (!c.node.AllowsGrowth(c.word(2).size())) return c.reply.Error(kNoRoomInProcess);
+  if (!c.node.DataMayGrow(c.word(2).size()) || !c.memory.Take(BytesToCompile(c.word(2))))
+    return c.reply.Error(kNoRoomInProcess);
   const absl::StatusOr<ScriptPtr> script = c.scripts->LoadScript(c.word(2));
   if (!script.ok()) return ReplyFailure(c, "ERR ", script.status());
   c.reply.Bulk(View((*script)->sha));

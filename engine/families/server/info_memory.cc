@@ -109,6 +109,7 @@ std::string InfoMemory(const InfoFacts& facts) {
       .Add("mem_clients_slaves", memory.replicas_bytes)
       .Add("mem_clients_normal", memory.clients_bytes)
       .Add("mem_requests", facts.stats.request_memory_bytes)
+      .Add("mem_asked_peak", facts.stats.asked_peak_bytes)
       .Add("mem_snapshot_buffers", facts.stats.snapshot_buffer_bytes)
       .Add("memory_limit", config::MemoryLimit(facts.options))
       .Add("memory_budget", config::BufferBudget(facts.options))

@@ -5,7 +5,6 @@
 #include <vector>
 
 #include "engine/command/arguments.h"
-#include "engine/command/result_growth.h"
 #include "engine/command/typed_key.h"
 #include "engine/families/set_difference.h"
 #include "engine/families/sets/set_handlers.h"
@@ -106,13 +105,12 @@ enum class Operation { kInter, kUnion, kDiff };
 // Returns the number of members. nullopt: the result does not fit, and the error is replied.
 std::optional<size_t> Build(CommandContext& c, Operation operation, const Sets& sets,
                             LoosePlace& result) {
-  GrowthCheck growth = GrowthCheckOf(c);
   SetWriter writer(result, c.rules());
   // A result that is too large for a listpack does not begin as one: each addition would search it.
   const size_t members_min = operation == Operation::kUnion ? LargestSize(sets) : 0;
   const bool is_large = members_min > static_cast<size_t>(c.options.set_max_listpack_entries);
   const auto add = [&](std::string_view member) {
-    if (!growth.Allows(UsedBytesOf(result) + member.size())) return false;
+    if (!c.memory.Reach(result.UsedBytes() + member.size())) return false;
     if (is_large && !result.exists()) writer.Expect(member, members_min);
     writer.Add(member);
     return true;
@@ -128,7 +126,7 @@ std::optional<size_t> Build(CommandContext& c, Operation operation, const Sets& 
       VisitDifference(sets, add);
       break;
   }
-  if (growth.refused()) return c.reply.Error(kNoRoomInProcess), std::nullopt;
+  if (c.memory.refused()) return c.reply.Error(c.memory.error()), std::nullopt;
   return writer.size();
 }
 

@@ -7,6 +7,7 @@
 #include "engine/base/plant.h"
 #include "engine/command/arguments.h"
 #include "engine/command/collection_scan.h"
+#include "engine/command/command_budget.h"
 #include "engine/command/node_control.h"
 #include "engine/command/repeated_draw.h"
 #include "engine/command/typed_key.h"
@@ -86,12 +87,20 @@ void PopOne(CommandContext& c) {
   c.reply.Bulk(member);
 }
 
+// Returns the memory of copies of `count` members of the set.
+uint64_t BytesOfMembers(const Entry& set, size_t count) {
+  return count * (2 * sizeof(std::string) + set.PlainOutsideBytes() / SetReader(set).size());
+}
+
 // Drawn members are copies. Where those do not fit the process, the set is walked several times.
-size_t MembersDrawnAtOnce(CommandContext& c, size_t count) {
-  constexpr size_t kAtOnceMin = 50'000;
+// nullopt: the effects do not fit, and the error is replied.
+std::optional<size_t> MembersDrawnAtOnce(CommandContext& c, const Entry& set, size_t count) {
   constexpr size_t kWalksMax = 16;
-  if (count <= kAtOnceMin || c.node.AllowsGrowth(2 * count * sizeof(std::string))) return count;
-  return std::max(kAtOnceMin, count / kWalksMax + 1);
+  const uint64_t bytes = BytesOfMembers(set, count);
+  const uint64_t effect_bytes = BytesOfEffects(c, bytes / 2, count);
+  if (c.memory.Reach(effect_bytes + bytes)) return count;
+  if (c.memory.Reach(effect_bytes + bytes / kWalksMax)) return count / kWalksMax + 1;
+  return c.reply.Error(c.memory.error()), std::nullopt;
 }
 
 void PopSeveral(CommandContext& c) {
@@ -112,12 +121,13 @@ void PopSeveral(CommandContext& c) {
     return RepeatDeletion(c, key.bytes);
   }
   auto left = static_cast<size_t>(*count);
-  const size_t at_once = MembersDrawnAtOnce(c, left);
+  const std::optional<size_t> at_once = MembersDrawnAtOnce(c, **found, left);
+  if (!at_once) return;
   c.reply.Set(left);
   while (left > 0) {
     const EntryRef set = c.DbFor(key).FindAny(key);  // a removal may have moved it
     const std::vector<std::string> drawn =
-        Draw(SetReader(*set), std::min(left, at_once), PrngFor(c, key));
+        Draw(SetReader(*set), std::min(left, *at_once), PrngFor(c, key));
     KeyPlace place = PlaceOf(c, key, set, kType);
     SetWriter writer(place, c.rules());
     for (const std::string& member : drawn) {
@@ -130,9 +140,11 @@ void PopSeveral(CommandContext& c) {
   }
 }
 
-void ReplyRandomMembers(CommandContext& c, const Key& key, const SetReader& reader, int64_t count) {
+void ReplyRandomMembers(CommandContext& c, const Key& key, const Entry& set, int64_t count) {
   Prng& prng = PrngFor(c, key);
+  const SetReader reader(set);
   const size_t wanted = std::min(static_cast<size_t>(count), reader.size());
+  if (!c.memory.Take(2 * BytesOfMembers(set, wanted))) return c.reply.Error(c.memory.error());
   const std::vector<std::string> drawn = Draw(reader, wanted, prng);
   c.reply.Array(drawn.size());
   for (const std::string& member : drawn) c.reply.Bulk(member);
@@ -246,7 +258,7 @@ void SRandMember(CommandContext& c) {
   if (!*found) return count ? c.reply.Array(0) : c.reply.Null();
   const SetReader reader(**found);
   if (!count) return ReplyMember(c, reader.Random(PrngFor(c, key)));
-  ReplyRandomMembers(c, key, reader, *count);
+  ReplyRandomMembers(c, key, **found, *count);
 }
 
 void SScan(CommandContext& c) {
@@ -262,8 +274,9 @@ void SScan(CommandContext& c) {
       SetReader(**found).Scan(scan->cursor, scan->count, [&](const PackedValue& member) {
         PackedScratch scratch;
         const std::string_view name = member.View(scratch);
-        if (scan->Wants(name)) members.emplace_back(name);
+        if (scan->Wants(name) && TakeForCopy(c, name.size())) members.emplace_back(name);
       });
+  if (c.memory.refused()) return c.reply.Error(c.memory.error());
   BeginScanReply(c, next, members.size());
   for (const std::string& member : members) c.reply.Bulk(member);
 }

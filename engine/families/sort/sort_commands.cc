@@ -7,7 +7,6 @@
 
 #include "engine/command/arguments.h"
 #include "engine/command/command_budget.h"
-#include "engine/command/result_growth.h"
 #include "engine/command/typed_key.h"
 #include "engine/families/hashes/expired_fields.h"
 #include "engine/families/hashes/hash_value.h"
@@ -126,15 +125,14 @@ void VisitElements(const Entry& entry, const SortWords& sort, VisitElement visit
 // nullopt: they do not fit, and the error is replied.
 std::optional<Items> ItemsOf(CommandContext& c, const Entry& entry, const SortWords& sort) {
   const uint64_t copies = sort.destination_at != 0 ? 2 : 1;  // the stored list is the second
-  GrowthCheck growth = GrowthCheckOf(c);
   Items items;
   uint64_t bytes = 0;
   VisitElements(entry, sort, [&](const PackedValue& element) {
     items.push_back({.element = element.ToString(), .text = {}});
     bytes += sizeof(SortItem) + copies * items.back().element.size();
-    return growth.Allows(bytes);
+    return c.memory.Reach(bytes);
   });
-  if (growth.refused()) return c.reply.Error(kNoRoomInProcess), std::nullopt;
+  if (c.memory.refused()) return c.reply.Error(c.memory.error()), std::nullopt;
   return items;
 }
 

@@ -320,6 +320,11 @@ void AutoClaim(CommandContext& c, const AutoClaimWords& words, Claim& claim) {
   for (const StreamId id : gone) ReplyStreamId(c, id);
 }
 
+// Returns the length of the key, the group and the consumer of XCLAIM or XAUTOCLAIM.
+size_t NameBytesOf(const CommandContext& c) {
+  return c.word(1).size() + c.word(2).size() + c.word(3).size();
+}
+
 }  // namespace
 
 void XPending(CommandContext& c) {
@@ -348,6 +353,7 @@ void XClaim(CommandContext& c) {
   if (!words) return;
   KeyPlace place = PlaceOf(c, key, found->entry, kStreamType);
   if (IsReleaseNote(c)) return TakeReleaseNote(c, *words, place);
+  if (!TakeForClaims(c, words->ids.size(), NameBytesOf(c))) return;
   size_t changes = 0;
   place.Change([&](Object& object) {
     Claim claim(c, key, StreamOf(object), c.word(2), c.word(3), words->rules);
@@ -382,6 +388,9 @@ void XAutoClaim(CommandContext& c) {
   const std::optional<FoundGroup> found = FindStreamGroup(c, key, c.word(2), true);
   if (!found) return;
   if (found->group == nullptr) return ReplyNoSuchGroup(c, key.bytes, c.word(2));
+  const uint64_t count =
+      std::min<uint64_t>(static_cast<uint64_t>(words->count), found->group->pending().size());
+  if (!TakeForClaims(c, count, NameBytesOf(c))) return;
   KeyPlace place = PlaceOf(c, key, found->entry, kStreamType);
   size_t changes = 0;
   place.Change([&](Object& object) {

@@ -358,6 +358,35 @@ bool Serve(CommandContext& c, const ReadWords& words, int64_t* retry_ms) {
   return true;
 }
 
+// Returns at least the number of entries that a consumer's read of one stream hands out.
+uint64_t CountDeliveries(const ReadWords& words, const ReadFrom& from, const Stream& stream) {
+  const StreamGroup& group = *stream.FindGroup(words.group);
+  const uint64_t count_max = words.count_max == 0 ? UINT64_MAX : words.count_max;
+  if (!from.is_new) {
+    const StreamConsumer* const consumer = group.FindConsumer(words.consumer);
+    return consumer == nullptr ? 0 : std::min<uint64_t>(consumer->pending().size(), count_max);
+  }
+  uint64_t count = words.claim_idle_ms ? group.pending().size() : 0;
+  const std::optional<StreamIdRange> range = Behind(group.last_id);
+  if (!words.no_ack && range && count < count_max) {
+    stream.log().Visit(range->min, range->max, StreamDirection::kUp,
+                       [&](const StreamEntry& /*entry*/) { return ++count < count_max; });
+  }
+  return std::min(count, count_max);
+}
+
+// False: the error is replied.
+bool TakeForDeliveries(CommandContext& c, const ReadWords& words) {
+  constexpr uint64_t kUncountedMax = 32;
+  return std::ranges::all_of(words.from, [&](const ReadFrom& from) {
+    const size_t name_bytes = from.key.bytes.size() + words.group.size() + words.consumer.size();
+    if (words.count_max != 0 && words.count_max <= kUncountedMax / words.streams)
+      return TakeForClaims(c, words.count_max, name_bytes);
+    const EntryRef found = FindAgain(c, from.key);
+    return !found || TakeForClaims(c, CountDeliveries(words, from, StreamOf(*found)), name_bytes);
+  });
+}
+
 // A client of a group hears of its end, and of the key's.
 void Wait(CommandContext& c, const ReadWords& words, int64_t retry_ms) {
   KeyWait wait{.type = kStreamType,
@@ -382,6 +411,7 @@ void Read(CommandContext& c, bool is_group) {
   // What is repeated says who has been given what; the words themselves never.
   if (is_group) c.effect.Nothing();
   if (!ReadOptions(c, &words) || !ReadStreams(c, &words)) return;
+  if (is_group && !TakeForDeliveries(c, words)) return;
   // An entry that is delivered during the wait cannot be claimed before the idle time has passed once.
   constexpr int64_t kRetryMsMin = 50;
   const int64_t idle_ms = words.claim_idle_ms.value_or(0);

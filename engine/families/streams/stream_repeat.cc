@@ -4,6 +4,7 @@
 
 #include "engine/base/number.h"
 #include "engine/base/plant.h"
+#include "engine/command/command_budget.h"
 #include "engine/families/streams/stream_words.h"
 #include "engine/persist/rdb_format.h"
 
@@ -46,6 +47,16 @@ void StreamRepeat::Position() {
 void StreamRepeat::Consumer(std::string_view name) {
   if (!c_.effect.wanted()) return;
   c_.effect.Instead({"XGROUP", "CREATECONSUMER", key_, group_name_, name});
+}
+
+bool TakeForClaims(CommandContext& c, uint64_t count, size_t name_bytes) {
+  constexpr uint64_t kPendingBytes = 128;
+  constexpr uint64_t kClaimBytes = 190;  // without its names
+  constexpr uint64_t kClaimArgs = 16;
+  if (c.memory.Take(count *
+                    (kPendingBytes + BytesOfEffects(c, kClaimBytes + name_bytes, kClaimArgs))))
+    return true;
+  return c.reply.Error(c.memory.error()), false;
 }
 
 void RepeatWithoutCounts(CommandContext& c, size_t options_at) {

@@ -30,6 +30,10 @@ class StreamRepeat {
   const StreamGroup& group_;
 };
 
+// Asks for the memory of handing out `count` entries: their pending entries, and the claims that repeat them. `name_bytes`: of the key,
+// the group and the consumer together. False: the error is replied.
+bool TakeForClaims(CommandContext& c, uint64_t count, size_t name_bytes);
+
 // The command's own words, without what Redis 6 refuses where it may be a reader: how many entries were added, read, deleted. Such
 // words begin at `options_at`.
 void RepeatWithoutCounts(CommandContext& c, size_t options_at);

@@ -61,17 +61,9 @@ void IncrByFloat(CommandContext& c) {
   c.reply.Bulk(sum.text);
 }
 
-// A compressed string may become too long to be compressed again.
-bool RefusesExpansion(CommandContext& c, const Key& key) {
-  Db& db = c.DbFor(key);
-  if (db.compressed().values == 0) return false;
-  const EntryRef found = db.FindAny(key);
-  return found && found->IsString() && RefusesStringLength(c, key, found->StringLength());
-}
-
 void Append(CommandContext& c) {
   const Key key = c.KeyAt(1);
-  if (RefusesExpansion(c, key)) return;
+  if (!TakeForString(c, key, 0, c.word(2).size())) return;
   const auto length = string_ops::Append(c.DbFor(key), key, c.word(2), StringBytesMax(c), c.moment);
   FinishChangeInPlace(c, key);
   if (length.error.empty()) c.Notify(config::kNotifyString, "append", key.bytes);
@@ -84,7 +76,8 @@ void SetRange(CommandContext& c) {
   if (*offset < 0) return c.reply.Error(kOffsetOutOfRange);
   const Key key = c.KeyAt(1);
   const bool is_allowed = *offset < StringBytesMax(c) && !c.word(3).empty();
-  if (is_allowed && RefusesStringLength(c, key, static_cast<uint64_t>(*offset))) return;
+  if (is_allowed && !TakeForString(c, key, static_cast<uint64_t>(*offset) + c.word(3).size()))
+    return;
   const auto length =
       string_ops::SetRange(c.DbFor(key), key, *offset, c.word(3), StringBytesMax(c), c.moment);
   FinishChangeInPlace(c, key);

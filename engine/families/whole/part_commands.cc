@@ -140,6 +140,7 @@ class SlotPart {
                          .options = c_.options,
                          .node = c_.node,
                          .effect = c_.effect,
+                         .memory = c_.memory,
                          .next = c_.next};
     flush.spec->handler(flush);
     if (reply.errors() > 0) return c_.reply.Error(kSyntaxError);

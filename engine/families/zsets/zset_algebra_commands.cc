@@ -11,7 +11,6 @@
 
 #include "engine/base/number.h"
 #include "engine/command/arguments.h"
-#include "engine/command/result_growth.h"
 #include "engine/command/typed_key.h"
 #include "engine/families/set_difference.h"
 #include "engine/families/sets/set_value.h"
@@ -229,10 +228,9 @@ void VisitDifference(const Query& query, VisitScored visit) {
 
 // Returns the members of the result. nullopt: the result does not fit, and the error is replied.
 std::optional<SortedMembers> Build(CommandContext& c, Operation operation, Query& query) {
-  GrowthCheck growth = GrowthCheckOf(c);
   SortedMembers::Builder result(c.rules().hash_seed);
   const auto add = [&](std::string_view name, double score) {
-    if (!growth.Allows(result.PeakBytes() + name.size())) return false;
+    if (!c.memory.Reach(result.PeakBytes() + name.size())) return false;
     result.Add(name, score);
     return true;
   };
@@ -247,7 +245,7 @@ std::optional<SortedMembers> Build(CommandContext& c, Operation operation, Query
       VisitDifference(query, add);
       break;
   }
-  if (growth.refused()) return c.reply.Error(kNoRoomInProcess), std::nullopt;
+  if (c.memory.refused()) return c.reply.Error(c.memory.error()), std::nullopt;
   return std::move(result).Finish();
 }
 

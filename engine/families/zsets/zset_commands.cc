@@ -7,6 +7,7 @@
 
 #include "engine/command/arguments.h"
 #include "engine/command/collection_scan.h"
+#include "engine/command/command_budget.h"
 #include "engine/command/repeated_draw.h"
 #include "engine/command/typed_key.h"
 #include "engine/families/zsets/zset_handlers.h"
@@ -159,17 +160,16 @@ void ReplyRank(CommandContext& c, bool from_highest) {
   if (with_score) c.reply.Double(*reader.Score(c.word(2)));
 }
 
-// `count` different members, or all there are; each choice equally likely.
-std::vector<ScoredName> DrawDifferent(const ZsetReader& reader, size_t count, Prng& prng) {
-  std::vector<ScoredName> drawn;
+// Replies `count` different members, or all there are; each choice equally likely.
+void ReplyDifferent(const ZsetReader& reader, size_t count, Prng& prng, MemberReply& reply) {
   size_t left = reader.size();
   count = std::min(count, left);
+  reply.Begin(count);
   reader.ForEach([&](const ZsetMember& member) {
-    if (prng.Below(left--) < count - drawn.size()) {
-      drawn.emplace_back(member.name.ToString(), member.score);
-    }
+    if (prng.Below(left--) >= count) return;
+    reply.Add(member);
+    --count;
   });
-  return drawn;
 }
 
 void RandMembers(CommandContext& c, int64_t count, bool with_scores) {
@@ -183,12 +183,8 @@ void RandMembers(CommandContext& c, int64_t count, bool with_scores) {
       return static_cast<bool>(*found);
     });
   }
-  std::vector<ScoredName> drawn;
-  if (*found && count > 0) {
-    drawn = DrawDifferent(ZsetReader(**found), static_cast<size_t>(count), PrngFor(c, key));
-  }
-  reply.Begin(drawn.size());
-  for (const auto& [name, score] : drawn) reply.Add(name, score);
+  if (!*found || count == 0) return reply.Begin(0);
+  ReplyDifferent(ZsetReader(**found), static_cast<size_t>(count), PrngFor(c, key), reply);
 }
 
 }  // namespace
@@ -274,8 +270,10 @@ void ZScan(CommandContext& c) {
       ZsetReader(**found).Scan(scan->cursor, scan->count, [&](const ZsetMember& member) {
         PackedScratch scratch;
         const std::string_view name = member.name.View(scratch);
-        if (scan->Wants(name)) members.emplace_back(name, member.score);
+        if (scan->Wants(name) && TakeForCopy(c, name.size()))
+          members.emplace_back(name, member.score);
       });
+  if (c.memory.refused()) return c.reply.Error(c.memory.error());
   BeginScanReply(c, next, scan->names_only ? members.size() : 2 * members.size());
   for (const auto& [name, score] : members) {
     c.reply.Bulk(name);

@@ -7,7 +7,6 @@
 
 #include "engine/command/arguments.h"
 #include "engine/command/index_range.h"
-#include "engine/command/result_growth.h"
 #include "engine/command/typed_key.h"
 #include "engine/families/zsets/zset_handlers.h"
 #include "engine/families/zsets/zset_value.h"
@@ -229,7 +228,6 @@ void ZRangeStore(CommandContext& c) {
   if (!query) return;
   const std::optional<EntryRef> found = FindOfType(c, c.KeyAt(2), kType);
   if (!found) return;
-  GrowthCheck growth = GrowthCheckOf(c);
   SortedMembers::Builder builder(c.rules().hash_seed);
   if (*found) {
     const ZsetReader reader(**found);
@@ -238,12 +236,12 @@ void ZRangeStore(CommandContext& c) {
     reader.Visit(range, Direction::kUp, [&](const ZsetMember& member) {
       PackedScratch scratch;
       const std::string_view name = member.name.View(scratch);
-      if (!growth.Allows(builder.PeakBytes() + name.size())) return false;
+      if (!c.memory.Reach(builder.PeakBytes() + name.size())) return false;
       builder.Add(name, member.score);
       return true;
     });
   }
-  if (growth.refused()) return c.reply.Error(kNoRoomInProcess);
+  if (c.memory.refused()) return c.reply.Error(c.memory.error());
   LoosePlace result;
   ZsetWriter writer(result, c.rules());
   writer.TakeMembers(std::move(builder).Finish());

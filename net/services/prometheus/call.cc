@@ -8,6 +8,7 @@
 #include "engine/base/check.h"
 #include "engine/base/number.h"
 #include "engine/base/words.h"
+#include "engine/config/budget_plan.h"
 #include "net/services/prometheus/turns.h"
 #include "net/wire/write_all.h"
 
@@ -67,9 +68,9 @@ void HttpCall::Abandon() {
 
 uint64_t HttpCall::BytesMax() const {
   const uint64_t request_max = RequestBytesMax(state_.options());
-  const uint64_t maxmemory = state_.options().maxmemory;
-  if (maxmemory == 0 || maxmemory >= request_max) return request_max;
-  return std::min(request_max, maxmemory + RequestAllowance(maxmemory));
+  const uint64_t limit = config::MemoryLimit(state_.options());
+  // A permit keeps room for what the request has taken to double.
+  return limit == 0 ? request_max : std::min(request_max, limit / 2);
 }
 
 void HttpCall::Share::Grow(uint64_t bytes) {

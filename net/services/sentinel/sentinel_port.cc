@@ -172,6 +172,7 @@ std::string SentinelPort::InfoSection(std::string_view name) {
 void SentinelPort::RunHandler(const CommandSpec& spec, std::span<const std::string_view> args,
                               Session& session, ReplyWriter& reply) {
   Effect effect;
+  RequestBudget memory;
   CommandContext context{.words = args,
                          .spec = &spec,
                          .reply = reply,
@@ -183,7 +184,8 @@ void SentinelPort::RunHandler(const CommandSpec& spec, std::span<const std::stri
                          .options = options(),
                          .node = node_,
                          .scripts = nullptr,
-                         .effect = effect};
+                         .effect = effect,
+                         .memory = memory};
   spec.handler(context);
 }
 

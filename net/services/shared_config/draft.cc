@@ -252,6 +252,7 @@ Draft DraftByHandler(const SharedCommand& command, Node& node, DraftScripts& scr
   ReplyWriter reply(bytes, Resp::k2);
   Session session;
   Effect effect;
+  RequestBudget memory;
   CommandContext context{.words = command.args,
                          .spec = &command.spec,
                          .reply = reply,
@@ -263,7 +264,8 @@ Draft DraftByHandler(const SharedCommand& command, Node& node, DraftScripts& scr
                          .options = here.options(),
                          .node = node,
                          .scripts = &scripts,
-                         .effect = effect};
+                         .effect = effect,
+                         .memory = memory};
   command.spec.handler(context);
   return {scripts.TakeChange(), std::string(bytes.view())};
 }

@@ -112,6 +112,20 @@ void AddFullMemory(Needs /*plan*/, Prng& prng, Scenario* scenario) {
                prng, scenario);
 }
 
+// The data comes close to maxmemory, or a node without maxmemory close to its memory limit.
+void AddNearlyFullMemory(Needs /*plan*/, Prng& prng, Scenario* scenario) {
+  AddStepsNear({{Act::kSetAll, "maxmemory 24kb"},
+                {Act::kSetAll, "maxmemory 64kb"},
+                {Act::kSet, "memory-limit 256kb"},
+                {Act::kSetAll, "memory-limit 1mb"}},
+               prng.Between(1, 2), prng, scenario);
+}
+
+void AddRefusedPermits(Needs /*plan*/, Prng& prng, Scenario* scenario) {
+  AddStepsNear({{Act::kSet, "debug-refuse-permits 2"}, {Act::kSetAll, "debug-refuse-permits 5"}},
+               prng.Between(1, 2), prng, scenario);
+}
+
 void AddFileChanges(Needs /*plan*/, Prng& prng, Scenario* scenario) {
   AddStepsNear({{Act::kWipe}, {Act::kRestore}, {Act::kRepair}}, 1, prng, scenario);
 }
@@ -278,6 +292,8 @@ std::vector<Feature> FeaturesBeforeWatchers() {
       {.name = "new-addresses", .needs = kMoreFaults | kCluster, .percent = 30, .draw = AddAddressChanges},
       {.name = "option-changes", .needs = kMoreFaults | kFixedNodes, .percent = 50, .draw = AddOptionChanges},
       {.name = "full-memory", .needs = kMoreFaults | kFixedNodes, .percent = 60, .settings = "maxmemory-policy=|volatile-lru|volatile-ttl", .draw = AddFullMemory},
+      {.name = "nearly-full", .needs = kMoreFaults | kFixedNodes | kOwnEngine, .percent = 60, .draw = AddNearlyFullMemory},
+      {.name = "refused-permits", .needs = kMoreFaults | kFixedNodes | kOwnEngine, .percent = 60, .draw = AddRefusedPermits},
       {.name = "saves", .needs = kMoreFaults, .percent = 150, .draw = AddSaves},
       {.name = "failovers", .needs = kMoreOrders | kReplicas, .percent = 70, .draw = AddFailovers},
       {.name = "slot-moves", .needs = kMoreOrders | kShards, .percent = 200, .draw = AddSlotMoves},

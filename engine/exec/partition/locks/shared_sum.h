@@ -12,6 +12,15 @@ inline uint64_t LoadWord(env::Executor& executor, env::SharedWord* word) {
   return executor.CompareAndSwap(word, UINT64_MAX, UINT64_MAX);
 }
 
+// Sets the word to `value` unless it is greater, and returns the result.
+inline uint64_t RaiseWord(env::Executor& executor, env::SharedWord* word, uint64_t value) {
+  for (;;) {
+    const uint64_t found = LoadWord(executor, word);
+    if (found >= value) return found;
+    executor.CompareAndSwap(word, found, value);
+  }
+}
+
 class SharedSum {
  public:
   SharedSum() = default;
