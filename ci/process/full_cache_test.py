@@ -94,7 +94,7 @@ class Growth(ReplicationCase):
         self.assertRegex(str(server.ask("DUMP", "large")), "^OOM ")
         self.assertIn("not enough memory", str(server.ask("EVAL", "return #('x'):rep(6e7)", 0)))
         with server.wire() as wire:
-            wire.send(encode(["MULTI"]) + encode(["SET", "small", "x" * 10_000]) * 1500)
+            wire.send(encode(["MULTI"]) + encode(["SET", "small", "x" * 10_000]) * 3000)
             self.assertIn(b"+QUEUED\r\n-OOM ", wire.read_until_closed())
         self.assertEqual(server.ask("GET", "small"), b"1")
         self.assertGreater(server.ask("DBSIZE"), keys - 10)

@@ -55,7 +55,7 @@ class Clients(ReplicationCase):
         self.assertEqual([int(memory[name]) // MB for name in ("memory_limit", "maxmemory", "memory_budget")], [1024, 768, 128])
         self.assertEqual(number(server, "replication", "repl_backlog_size"), 64 * MB)
         server.ask("CONFIG", "SET", "maxmemory", "0")
-        self.assertEqual((number(server, "memory", "memory_budget"), number(server, "replication", "repl_backlog_size")), (0, 10 * MB))
+        self.assertEqual((number(server, "memory", "memory_budget"), number(server, "replication", "repl_backlog_size")), (48 * MB, 10 * MB))
         server.ask("CONFIG", "SET", "repl-backlog-size", "10mb", "maxmemory", "75%")
         self.assertEqual(number(server, "replication", "repl_backlog_size"), 10 * MB)
 
@@ -106,7 +106,7 @@ class Clients(ReplicationCase):
         self.assertLess(peak_bytes(server), 96 * MB)
 
     def full_with_large_collections(self) -> Server:
-        """The data may grow by about 10 MB, and each of the keys set, zset and list has 12 MB."""
+        """The process has room for about 10 MB, and each of the keys set, zset and list has 12 MB."""
         server = self.serve({"memory-limit": "104mb"})
         with server.wire() as wire:
             for i in range(1500):
@@ -114,7 +114,7 @@ class Clients(ReplicationCase):
                 wire.run("SADD", "set", member)
                 wire.run("GEOADD", "zset", 10, 10, member)
                 wire.run("RPUSH", "list", member)
-        self.assertEqual(server.ask("CONFIG", "SET", "maxmemory", "38mb"), "OK")
+        self.assertEqual(server.ask("CONFIG", "SET", "maxmemory", "38mb", "memory-limit", "64mb"), "OK")
         return server
 
     def test_a_result_that_does_not_fit_is_refused(self) -> None:

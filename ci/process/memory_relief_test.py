@@ -289,7 +289,7 @@ class Files(LimitedCase):
 
     def test_without_maxmemory_only_the_kernels_limit_stops_a_load(self) -> None:
         flags = {"maxmemory": "0", "memory-limit": "32mb"}
-        server = self.limited(flags)
+        server = self.limited({"maxmemory": "0"})
         pipeline(server.port, [*values("string", MB, 50 * MB, "old"), ["SAVE"]])
         server.kill()
         self.assertEqual(self.limited(flags).ask("DBSIZE"), 50)

@@ -89,9 +89,11 @@ bool CommandGroup::TakeForStep(const CommandRef& command) {
   const uint64_t effect_bytes = effects_.bytes() + aside_.bytes();
   const uint64_t allocated = runner_.grown_bytes_ + effect_bytes;
   if (allocated + queued_bytes_ + command_bytes < next_step_bytes_) return true;
-  // The effects are copied once the group has ended. A replica with the same limit needs the most
-  // copies, and a load of the AOF one less.
-  const uint64_t copies = kCopiesOfEffects - (state_.condition.replicas != 0 ? 1 : 2);
+  // Once the group has ended, its effects are copied to the AOF and the backlog. A replica with the
+  // same limit needs a further copy.
+  const uint64_t copies = state_.condition.replicas != 0                   ? kCopiesOfEffects - 1
+                          : BufferBytes(state_, BufferKind::kBacklog) != 0 ? 2
+                                                                           : 1;
   const uint64_t step_bytes = kSmallRequestBytes.value();
   const uint64_t later = copies * (effect_bytes + step_bytes) + queued_bytes_ + command_bytes;
   const uint64_t bytes = std::max(later, SaturatingSub(planned_bytes_, allocated));
@@ -104,6 +106,14 @@ bool CommandGroup::TakeForStep(const CommandRef& command) {
   }
   next_step_bytes_ = allocated + queued_bytes_ + step_bytes;
   return true;
+}
+
+void CommandGroup::WaitWithoutPermit(absl::FunctionRef<void()> wait) {
+  const uint64_t bytes = permit_bytes();
+  runner_.permit().Release();
+  wait();
+  // The effects so far will be copied whatever happens next.
+  if (bytes != 0 && !AwaitPermit(bytes)) runner_.permit().Force(bytes);
 }
 
 // The group keeps its locks, so all its waits together are short.

@@ -65,6 +65,8 @@ class CommandGroup {
   }
   // Makes room for `bytes` that a script which has written may soon allocate.
   void MakeRoomFor(uint64_t bytes);
+  // Calls `wait` without the permit: a group that waits makes no copies, so others may use their room.
+  void WaitWithoutPermit(absl::FunctionRef<void()> wait);
   // Returns the bytes of the group's permit.
   uint64_t permit_bytes() { return runner_.permit().bytes(); }
   // Propagates the deletions of keys that expired or were evicted before Begin, which may never be

@@ -667,25 +667,33 @@ void ScriptRun::AwaitMemoryTurn() {
   constexpr uint64_t kLargeRunBytes = uint64_t{256} * 1024;
   constexpr Duration kStallMax = Duration::Seconds(5);
   constexpr Duration kWaitMax = Duration::Seconds(30);
-  const uint64_t own_bytes = memory_.used() + group_.permit_bytes();
-  const bool is_large = own_bytes >= kLargeRunBytes || group_.permit_bytes() != 0;
+  const bool is_large = memory_.used() >= kLargeRunBytes || group_.permit_bytes() != 0;
   if (call_.turn_ == nullptr || may_begin_again_ || !is_large) return;
   env::Executor& executor = state_.env.executor();
-  uint64_t others_before = 0;
-  Instant progress_at;
-  while (!killed && !busy_ && takes_turns_) {
-    const uint64_t effects = state_.memory->permits().Load(executor);
-    const uint64_t others =
-        SaturatingSub(state_.memory->requests().Load(executor) + effects, own_bytes);
-    if (others < state_.budget.budget_bytes / 8 || !RequestsTakeTurns(state_, effects)) return;
-    if (call_.turn_->TryForReply(state_)) return;
-    const Instant now = state_.env.clock().Now();
-    if (std::exchange(others_before, others) != others) progress_at = now;
-    Wait("memory_turn", session_, [&] { executor.Park(now + kTurn); });
-    runner_.ServeVisits(group_.partitions());
-    waited_for_turn_ = waited_for_turn_ + (state_.env.clock().Now() - now);
-    takes_turns_ = now - progress_at < kStallMax && waited_for_turn_ < kWaitMax;
-  }
+  uint64_t others = 0;
+  const auto must_wait = [&](bool has_waited) {
+    if (killed || busy_ || !takes_turns_) return false;
+    const uint64_t permits = state_.memory->permits().Load(executor);
+    others = SaturatingSub(state_.memory->requests().Load(executor) + permits,
+                           memory_.used() + group_.permit_bytes());
+    // A script that has given up its permit goes on only with the turn, or all would go on together.
+    const bool is_short = has_waited || (others >= state_.budget.budget_bytes / 8 &&
+                                         RequestsTakeTurns(state_, permits));
+    return is_short && !call_.turn_->TryForReply(state_);
+  };
+  if (!must_wait(/*has_waited=*/false)) return;
+  group_.WaitWithoutPermit([&] {
+    uint64_t others_before = 0;
+    Instant progress_at;
+    do {
+      const Instant now = state_.env.clock().Now();
+      if (std::exchange(others_before, others) != others) progress_at = now;
+      Wait("memory_turn", session_, [&] { executor.Park(now + kTurn); });
+      runner_.ServeVisits(group_.partitions());
+      waited_for_turn_ = waited_for_turn_ + (state_.env.clock().Now() - now);
+      takes_turns_ = now - progress_at < kStallMax && waited_for_turn_ < kWaitMax;
+    } while (must_wait(/*has_waited=*/true));
+  });
 }
 
 void ScriptRun::CheckBusy() {

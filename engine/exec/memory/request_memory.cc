@@ -11,7 +11,9 @@
 namespace norn {
 
 bool MemoryPermit::Restate(uint64_t bytes, Ceiling ceiling) {
-  if (bytes <= state_.budget.step_bytes) {  // B4 of memory_budget.h; always without a budget
+  const BudgetView& view = state_.budget;
+  // B4 of memory_budget.h. Work that asks again has allocated meanwhile, and may go on for ever.
+  if (!view.on() || (bytes_ == 0 && bytes <= view.step_bytes && bytes < view.free_bytes)) {
     Force(bytes);
     return true;
   }

@@ -10,12 +10,29 @@
 #include "absl/functional/function_ref.h"
 #include "engine/exec/admit/command_ref.h"
 #include "engine/exec/admit/command_service.h"
+#include "engine/exec/memory/growth.h"
 #include "engine/exec/memory/request_memory.h"
 #include "engine/exec/partition/executor_state.h"
 #include "engine/families/keys/restored_value.h"
 #include "engine/persist/rdb_input.h"
 
 namespace norn {
+
+// The permit for a value that is being decoded. On a node that does not evict, the value must also fit
+// beside the data.
+class PayloadMemory final : public RequestMemory {
+ public:
+  using RequestMemory::RequestMemory;
+
+ private:
+  uint64_t Reserve(uint64_t needed, std::string* error) override {
+    if (needed <= kSmallRequestBytes.value() || EvictsForGrowth(state_) ||
+        DataMayGrow(state_, needed))
+      return RequestMemory::Reserve(needed, error);
+    *error = kNoRoomInProcess;
+    return 0;
+  }
+};
 
 // Decodes the payload, and calls `run`, which runs the command. Requires HasLongPayload, and that
 // no lock is held. `permit` is the request's. Parks.
@@ -27,7 +44,7 @@ inline void RunWithLongPayload(const CommandRef& command, Session& session, Exec
   while (state.decodes_payload) state.waits.Wait("payload", session);
   state.decodes_payload = true;
   RequestBudget unlimited;
-  RequestMemory memory(state);
+  PayloadMemory memory(state);
   memory.terms() = {.is_capped = false,
                     .is_exact = true,
                     .has_turn = permit.bytes() != 0,
