@@ -8,8 +8,15 @@ namespace norn {
 
 uint64_t CommandBudget::Reserve(uint64_t needed, std::string* error) {
   if (c_.session.from_primary) return UINT64_MAX;
-  const uint64_t uncounted = free_bytes_ + kSmallRequestBytes.value();
-  if (needed <= uncounted) return uncounted;
+  const uint64_t small_bytes = kSmallRequestBytes.value();
+  if (needed <= small_bytes) return small_bytes;
+  // The free bytes need room in the process all the same.
+  const uint64_t ample = needed + std::min(small_bytes, UINT64_MAX - needed);
+  if (!c_.memory.Reach(std::min(ample, free_bytes_))) {
+    *error = c_.memory.error();
+    return 0;
+  }
+  if (needed <= free_bytes_ + small_bytes) return std::min(ample, free_bytes_ + small_bytes);
   if (of_node_ == nullptr) of_node_ = c_.node.NewBudget();
   if (of_node_->Take(needed - free_bytes_ - of_node_->used())) return needed;
   *error = of_node_->error();

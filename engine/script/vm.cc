@@ -332,7 +332,10 @@ void CheckRoom(lua_State* lua, const ByteBuffer& packed, size_t more) {
   if (packed.size() + more > Vm::Of(lua).bytes_left()) luaL_error(lua, "not enough memory");
   Run* const run = Vm::Of(lua).current();
   if (run == nullptr || packed.size() + more <= run->packed_bytes) return;
-  TakeRoom(lua, packed.size() + more - run->packed_bytes);
+  // A buffer that grows exists twice while it is copied.
+  const size_t copied_bytes = packed.size() + more > packed.capacity() ? packed.size() : 0;
+  TakeRoom(lua, packed.size() + more - run->packed_bytes + copied_bytes);
+  if (run->budget != nullptr) run->budget->Give(copied_bytes);
   run->packed_bytes = packed.size() + more;
 }
 

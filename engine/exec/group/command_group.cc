@@ -89,11 +89,9 @@ bool CommandGroup::TakeForStep(const CommandRef& command) {
   const uint64_t effect_bytes = effects_.bytes() + aside_.bytes();
   const uint64_t allocated = runner_.grown_bytes_ + effect_bytes;
   if (allocated + queued_bytes_ + command_bytes < next_step_bytes_) return true;
-  // Once the group has ended, its effects are copied to the AOF and the backlog. A replica with the
-  // same limit needs a further copy.
-  const uint64_t copies = state_.condition.replicas != 0                   ? kCopiesOfEffects - 1
-                          : BufferBytes(state_, BufferKind::kBacklog) != 0 ? 2
-                                                                           : 1;
+  // Once the group has ended, its effects are copied twice on their way to the AOF, and once more
+  // for replicas. A replica with the same limit needs as many copies.
+  const uint64_t copies = kCopiesOfEffects - (state_.condition.replicas != 0 ? 1 : 2);
   const uint64_t step_bytes = kSmallRequestBytes.value();
   const uint64_t later = copies * (effect_bytes + step_bytes) + queued_bytes_ + command_bytes;
   const uint64_t bytes = std::max(later, SaturatingSub(planned_bytes_, allocated));
@@ -124,7 +122,8 @@ bool CommandGroup::AwaitPermit(uint64_t bytes) {
   env::Clock& clock = state_.env.clock();
   while (!permit.Restate(bytes, Ceiling::kMax)) {
     if (waited_ >= kWaitMax || !FitsAtRest(state_, bytes)) {
-      MakeRoomFor(SaturatingSub(bytes, permit.bytes()));
+      // An eighth more saves passes of defragmentation for the next writes.
+      MakeRoomFor(SaturatingSub(bytes, permit.bytes()) + bytes / 8);
       return permit.Restate(bytes, Ceiling::kMax);
     }
     const Instant began = clock.Now();

@@ -51,7 +51,7 @@ class RoomMaker {
       return false;  // G1
     NORN_COVER("budget_evicts_for_growth");
     for (int round = 0; round < kCompactionsMax; ++round) {
-      const uint64_t slack_bytes = state_.budget.budget_bytes / 32;
+      const uint64_t slack_bytes = state_.budget.budget_bytes / 16;
       const uint64_t target =
           std::max(SaturatingSub(DataBytes(), missing + slack_bytes), kept_bytes);
       const bool may_go_on = EvictDownTo(target, growth) && target > kept_bytes;
@@ -98,7 +98,7 @@ class RoomMaker {
   uint64_t Missing(const Growth& growth) {
     const uint64_t claimed_bytes = claim_.counted;
     state_.memory->Count(executor_, claim_, 0);
-    const uint64_t missing = MissingRoom(state_, growth.bytes, Ceiling::kHigh);
+    const uint64_t missing = MissingRoom(state_, growth.bytes, Ceiling::kMax);
     state_.memory->Count(executor_, claim_, claimed_bytes);
     return missing;
   }

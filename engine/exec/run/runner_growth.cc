@@ -122,7 +122,7 @@ uint64_t Runner::HandlerMemory::Reserve(uint64_t needed, std::string* error) {
   for (const std::string_view word : context->words) request_bytes += word.size();
   terms() = {.is_capped = false,
              .has_written = options.has_written,
-             .has_turn = runner_.permit_.bytes() != 0,
+             .has_turn = runner_.permit_.bytes() != 0 || runner_.retries_ != 0,
              .covered_bytes = std::min(request_bytes, runner_.permit_.bytes())};
   return RequestMemory::Reserve(needed, error);
 }

@@ -47,6 +47,15 @@ bool FollowNames(const Document& document, std::string_view path, Found* found) 
   return true;
 }
 
+// Asks for the memory of parsing and storing the command's texts. False: the error is replied.
+bool TakeForTexts(CommandContext& c) {
+  constexpr uint64_t kCopiesWhileParsing = 4;
+  uint64_t bytes = 0;
+  for (const std::string_view word : c.words) bytes += word.size();
+  return bytes * kCopiesWhileParsing <= kSmallRequestBytes.value() ||
+         TakeForData(c, bytes, kCopiesWhileParsing * bytes);
+}
+
 }  // namespace
 
 std::optional<DocumentKey> FindDocument(CommandContext& c, size_t at) {
@@ -55,6 +64,7 @@ std::optional<DocumentKey> FindDocument(CommandContext& c, size_t at) {
 }
 
 std::optional<DocumentKey> FindDocumentForWrite(CommandContext& c, size_t at) {
+  if (at == 1 && !TakeForTexts(c)) return std::nullopt;
   const Key key = c.KeyAt(at);
   return DocumentIn(c, key, c.DbFor(key).FindForWrite(key, c.moment));
 }

@@ -150,9 +150,13 @@ void FunctionDelete(CommandContext& c) {
 
 void FunctionDump(CommandContext& c) {
   std::vector<std::string_view> codes;
+  uint64_t bytes = 0;
   for (const auto& [name, library] : c.scripts->libraries().libraries()) {
     codes.push_back(library->code);
+    bytes += library->code.size();
   }
+  // The payload's buffer doubles as it grows, and the reply is a copy of it.
+  if (!c.memory.Take(3 * bytes)) return c.reply.Error(c.memory.error());
   ByteBuffer payload;
   persist::AppendFunctionPayload(codes, persist::RdbEncodeOptionsOf(c.options, c.moment.now_ms),
                                  payload);
