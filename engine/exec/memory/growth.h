@@ -30,7 +30,7 @@ struct Growth {
 // Tells whether the node is a cache with a memory budget, so that MakeRoomFor may evict.
 bool EvictsForGrowth(const ExecutorState& state);
 
-// Evicts and defragments until the process has room for `growth` below high_bytes. Returns false if
+// Evicts and defragments until the process has room for `growth` below max_bytes. Returns false if
 // that is not possible.
 bool MakeRoomFor(ExecutorState& state, EvictionHost& host, std::span<const uint32_t> held,
                  const Growth& growth);
