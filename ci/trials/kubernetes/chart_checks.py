@@ -27,12 +27,13 @@ _REFUSED = (("architecture=sharded", "architecture"), ("auth.pasword=x", "paswor
             ("archive.url=s3://b,archive.s3.endpoint=https://s3.example", "give archive.s3.credentialsSecret"),
             ("archive.url=s3://b,restore.url=s3://b/,archive.s3.endpoint=https://s3.example,archive.s3.credentialsSecret=x", "must differ"),
             ("archive.url=s3://b,archive.s3.endpoint=https://s3.example,archive.s3.credentialsSecret=x,archive.s3.podIdentity=true", "only one"),
+            ("tier.sizeGi=400", "Set it to 1000Gi"),
             ("service.announceHost=x", "need architecture replication"),
             ("service.type=NodePort,service.nodePorts.sentinel=30000", "needs sentinel.enabled"),
             ("auth.existingSecret=x,auth.previousPassword=y", "goes with auth.password"))
 _UNUSUAL: Object = {
     "auth": {"existingSecret": "own", "existingSecretPasswordKey": "redis.password"}, "clusterSecret": {"existingSecret": "own"},
-    "tls": {"enabled": True, "existingSecret": "own"}, "persistence": {"storageClass": "-"}, "image": {"digest": "sha256:" + "0" * 64},
+    "tls": {"enabled": True, "existingSecret": "own"}, "persistence": {"storageClass": "-", "size": "250Gi"}, "image": {"digest": "sha256:" + "0" * 64},
     "imagePullSecrets": [{"name": "own"}], "commonLabels": {"team": "1"}, "podLabels": {"a": "b"}, "podAnnotations": {"a": "b: c"}, "threads": 2,
     "nodeSelector": {"a": "b"}, "tolerations": [{"operator": "Exists"}], "priorityClassName": "system-cluster-critical", "zoneSpread": "DoNotSchedule",
     "service": {"type": "LoadBalancer", "annotations": {"a": "b"}, "loadBalancerSourceRanges": ["192.0.2.0/24"],
@@ -69,6 +70,13 @@ def _check_names_and_ports(site: Site) -> None:
                               "service": {"type": "NodePort", "announceHost": "shop.example", "nodePorts": {"redis": 30079}}})
     assert "shop-own" in manifest and name not in manifest
     assert "endpoint-announce-read-port 30079" in manifest
+
+
+def _check_tier_on_the_host(site: Site) -> None:
+    manifest = _render(site, {"architecture": "replication", "witness": {"enabled": True}, "tier": {"sizeGi": 400}, "persistence": {"size": "1Ti"}})
+    requests = [item["spec"]["template"]["spec"]["containers"][0]["resources"]["requests"].get("ephemeral-storage")
+                for item in yaml.safe_load_all(manifest) if item and item["kind"] == "StatefulSet"]
+    assert requests == ["401Gi", None], requests
 
 
 def _check_monitoring(site: Site) -> None:
@@ -122,6 +130,7 @@ def chart(site: Site, _install: object) -> Iterator[str]:
     yield "under helm template, no password goes into a pod's checksum"
     _check_checksums(site)
     _check_names_and_ports(site)
+    _check_tier_on_the_host(site)
     yield "as a dependency, with global values, on OpenShift"
     _check_as_dependency(site)
     yield "the alerts select the release's own pods"

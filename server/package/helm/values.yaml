@@ -116,8 +116,8 @@ persistence:
 
 # Moves unused values to a temporary volume, so that a pod holds more data than its memory. The volume is no copy of the data.
 tier:
-  sizeGi: 0         # of the file; values can fill 70% of it. 0: all values stay in memory
-  storageClass: ""  # of an ephemeral claim, on local SSDs; empty: the host's own disk, as an emptyDir
+  sizeGi: 0         # of the file; values can fill 70% of it. persistence.size should be 2.5 times this. 0: all values stay in memory
+  storageClass: ""  # of an ephemeral claim, on local SSDs; empty: the host's own disk, as an emptyDir with a request for ephemeral-storage
 
 # The continuous backup, and the store that `restore` reads too.
 archive:

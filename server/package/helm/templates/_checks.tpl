@@ -48,6 +48,12 @@
 {{- if and $v.persistence.existingClaim (not (and $v.persistence.enabled (eq $v.architecture "standalone"))) }}
 {{- fail "persistence.existingClaim needs persistence.enabled and architecture standalone: other pods take the claims called data-NAME-0, data-NAME-1 and so on, if those exist" }}
 {{- end }}
+{{- with include "norn.tierGi" (list . "server") }}
+{{- $claim := include "norn.claimTemplate" (list $ $v.persistence.size) | fromYaml }}
+{{- if and $claim (lt (include "norn.claimBytes" $claim | float64) (mulf . 1073741824)) }}
+{{- fail (printf "persistence.size is below tier.sizeGi, but the AOF must hold the values of the tier too. Set it to %dGi, which leaves room for rewrites" (div (mul . 5) 2)) }}
+{{- end }}
+{{- end }}
 {{- if and (eq $v.service.type "ClusterIP") (or ($v.service.nodePorts | default dict | values | compact) $v.service.externalTrafficPolicy) }}
 {{- fail "service.nodePorts and service.externalTrafficPolicy need service.type NodePort or LoadBalancer" }}
 {{- end }}

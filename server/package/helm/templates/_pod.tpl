@@ -50,7 +50,12 @@ imagePullSecrets: {{ toJson . }}
 {{- define "norn.resources" -}}
 {{- $v := (first .).Values }}
 {{- $small := dict "requests" (dict "cpu" "50m" "memory" "64Mi") "limits" (dict "memory" "128Mi") }}
-{{- get (dict "server" $v.resources "endpoint" $v.endpoints.resources "witness" (($v.witness).resources | default $small)) (last .) | default dict | toJson }}
+{{- $resources := get (dict "server" $v.resources "endpoint" $v.endpoints.resources "witness" (($v.witness).resources | default $small)) (last .) | default dict | deepCopy }}
+{{- /* The kubelet cannot see the tier's file, which has no name. Only this request keeps the scheduler from filling the host's disk. */}}
+{{- if and (include "norn.tierGi" .) (not $v.tier.storageClass) }}
+{{- $_ := merge $resources (dict "requests" (dict "ephemeral-storage" (printf "%dGi" (add1 (include "norn.tierGi" .))))) }}
+{{- end }}
+{{- toJson $resources }}
 {{- end }}
 
 {{/* Takes the root and a size. A StatefulSet that exists keeps its class against a global one, since that cannot change. */}}
