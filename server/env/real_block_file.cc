@@ -1,12 +1,16 @@
 #include "server/env/real_block_file.h"
 
 #include <fcntl.h>
+#include <linux/fs.h>
 #include <sys/file.h>
+#include <sys/ioctl.h>
+#include <sys/statfs.h>
 #include <sys/statvfs.h>
 #include <unistd.h>
 
 #include <array>
 #include <cerrno>
+#include <cstdint>
 #include <utility>
 
 #include "server/env/errno_status.h"
@@ -15,6 +19,26 @@ namespace norn::server {
 namespace {
 
 constexpr size_t kLoopsMax = 256;
+constexpr size_t kReadThreads = 4;
+
+// Makes the empty file `fd` overwrite its blocks in place, so that fallocate covers all later writes.
+// Returns false if its file system still writes each block to a new place.
+bool DisableCopyOnWrite(int fd) {
+  constexpr uint32_t kBtrfs = 0x9123683e;
+  constexpr uint32_t kBcachefs = 0xca451a4e;
+  constexpr uint32_t kZfs = 0x2fc12fc1;
+  struct statfs system = {};
+  if (fstatfs(fd, &system) != 0) return true;
+  const auto type = static_cast<uint32_t>(system.f_type);
+  if (type != kBtrfs) return type != kBcachefs && type != kZfs;
+  int flags = 0;
+  if (ioctl(fd, FS_IOC_GETFLAGS, &flags) != 0) return false;
+  // btrfs refuses the flag while the file has a compression flag, which its directory may pass on.
+  flags &= ~(FS_COMPR_FL | FS_NOCOMP_FL);
+  if (ioctl(fd, FS_IOC_SETFLAGS, &flags) != 0) return false;
+  flags |= FS_NOCOW_FL;
+  return ioctl(fd, FS_IOC_SETFLAGS, &flags) == 0;
+}
 
 class RealBlockFile final : public env::BlockFile {
  public:
@@ -40,8 +64,11 @@ class RealBlockFile final : public env::BlockFile {
       return StatusOf(ENOSPC, "fallocate");
     }
     const auto size = static_cast<off_t>(size_bytes);
-    if (fallocate(fd_, 0, 0, size) != 0 && (errno != EOPNOTSUPP || ftruncate(fd_, size) != 0))
-      return StatusOf(errno, "fallocate");
+    is_reserved_ = DisableCopyOnWrite(fd_);
+    if (fallocate(fd_, 0, 0, size) != 0) {
+      if (errno != EOPNOTSUPP || ftruncate(fd_, size) != 0) return StatusOf(errno, "fallocate");
+      is_reserved_ = false;
+    }
     is_direct_ = fcntl(fd_, F_SETFL, O_DIRECT) == 0;
     if (!is_direct_) posix_fadvise(fd_, 0, 0, POSIX_FADV_RANDOM);
     return absl::OkStatus();
@@ -50,7 +77,7 @@ class RealBlockFile final : public env::BlockFile {
   absl::Status Read(std::span<const Extent> extents) override {
     if (AioQueue* const queue = Queue()) return StatusOf(queue->Read(fd_, extents), "read");
     absl::Status status;
-    pool_.Run([&] { status = ReadBlocking(extents); });
+    read_pool_.Run([&] { status = ReadBlocking(extents); });
     return status;
   }
 
@@ -76,6 +103,16 @@ class RealBlockFile final : public env::BlockFile {
   }
 
   std::string Drawback() const override {
+    const std::string of_reads = DrawbackOfReads();
+    if (is_reserved_) return of_reads;
+    return "The file system of tier-dir cannot reserve tier-size, so writes fail if other files "
+           "fill "
+           "it. Give the tier a volume of its own." +
+           (of_reads.empty() ? "" : " " + of_reads);
+  }
+
+ private:
+  std::string DrawbackOfReads() const {
     if (!is_direct_) {
       return "The file system of tier-dir lacks O_DIRECT. Cold values pass through the kernel's "
              "page cache, and a few threads read them.";
@@ -85,7 +122,6 @@ class RealBlockFile final : public env::BlockFile {
            "fs.aio-max-nr and the seccomp profile.";
   }
 
- private:
   // Repeats call(bytes done) until `size_bytes` are done. Returns 0, or an errno.
   template <typename Call>
   static int Transfer(size_t size_bytes, Call call) {
@@ -117,6 +153,8 @@ class RealBlockFile final : public env::BlockFile {
   AioQueues& queues_;
   int directory_fd_ = -1;  // holds the lock
   bool is_direct_ = false;
+  bool is_reserved_ = false;
+  IoPool read_pool_{kReadThreads};  // starts its threads only if it is used
   std::array<AioQueue*, kLoopsMax> queue_by_loop_ = {};
 };
 

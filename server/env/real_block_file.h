@@ -1,6 +1,7 @@
 #pragma once
 // The env::BlockFile of a real machine. Reads use Linux AIO with O_DIRECT. Without either, they use
-// the I/O pool, as all writes do.
+// threads of the file's own, so that a slow disk leaves the I/O pool to the AOF. Writes use that pool,
+// one at a time.
 
 #include <cstdint>
 #include <map>
