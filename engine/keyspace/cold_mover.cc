@@ -75,9 +75,13 @@ void NextPartition(MoverPass& pass, uint32_t count) {
 absl::Status ColdMover::MoveSome(std::span<MoverDataset* const> datasets, MoverPass& pass,
                                  size_t block_bytes) {
   CHECK(!pass.ended);
-  for (size_t count = 0; count < kPagesCleanedAtOnce; ++count) {
-    const std::optional<size_t> page = writer_.PageToClean();
-    if (!page || !Clean(datasets, *page)) break;
+  absl::Status cleaned;
+  has_pinned_page_ = false;
+  for (size_t count = 0; count < kPagesCleanedAtOnce && cleaned.ok(); ++count) {
+    const tier::PageWriter::Survey survey = writer_.SurveyPages();
+    has_pinned_page_ |= survey.has_pinned_page;
+    if (!survey.page_to_clean) break;
+    cleaned = Clean(datasets, *survey.page_to_clean);
   }
   MoverDataset& dataset = *datasets[0];
   Block block{.wanted_bytes = block_bytes};
@@ -92,7 +96,11 @@ absl::Status ColdMover::MoveSome(std::span<MoverDataset* const> datasets, MoverP
   if (block.origins.empty()) return absl::OkStatus();
   std::vector<ColdAddress> written;
   absl::Status status = writer_.Append(block.records, Purpose::kNewValues, &written);
-  if (tier::IsNoFreePage(status)) writer_.ForgetAttempts();
+  if (tier::IsNoFreePage(status)) {
+    writer_.ForgetAttempts();
+    if (has_pinned_page_ || absl::IsAborted(cleaned))
+      status = absl::AbortedError("no page of the file is free yet");
+  }
   ForEachKey(dataset, block.records, written.size(), [&](size_t index, const Key& key) {
     const Origin& origin = block.origins[index];
     Keyspace* const keyspace = dataset.Enter(origin.partition);
@@ -107,7 +115,6 @@ absl::Status ColdMover::MoveSome(std::span<MoverDataset* const> datasets, MoverP
 
 size_t ColdMover::CopySome(MoverDataset& dataset, MoverPass& pass, Block& block) {
   Keyspace* const keyspace = dataset.Enter(pass.partition);
-  pass.skipped_some |= keyspace == nullptr;
   if (keyspace == nullptr || pass.db >= keyspace->databases_used()) {
     NextPartition(pass, dataset.partition_count());
     return 1;
@@ -129,15 +136,13 @@ size_t ColdMover::CopySome(MoverDataset& dataset, MoverPass& pass, Block& block)
 }
 
 bool ColdMover::Copy(Keyspace& keyspace, const Entry& entry, MoverPass& pass, Block& block) {
-  if (entry.IsCold()) return false;
-  const size_t movable_bytes = entry.MovableEmbeddedBytes() + store_.MovableOutsideBytes(entry);
-  if (movable_bytes == 0 && (pass.takes != MoverPass::Takes::kAll || !store_.Takes(entry)))
-    return false;
-  if (FieldExpiryOf(entry) != kNoDeadline ||
-      (pass.takes == MoverPass::Takes::kUncompressed && entry.IsCompressed())) {
-    pass.pinned_bytes += movable_bytes;
-    return false;
+  Movable movable = entry.MovableEmbedded();
+  if (pass.takes == MoverPass::Takes::kAll) {
+    movable = store_.SizesOf(entry);
+  } else if (!movable) {
+    movable = store_.MovableOutside(entry);
   }
+  if (!movable || movable.gain() > pass.gain_min) return false;
   // The marks are no part of the value, so setting them is no change of the table.
   auto* const marked = const_cast<Entry*>(&entry);
   const bool was_idle = entry.IsIdle();
@@ -146,15 +151,12 @@ bool ColdMover::Copy(Keyspace& keyspace, const Entry& entry, MoverPass& pass, Bl
   // The next pass takes the rest, if one scan has met many large values.
   if (block.records.size() >= 2 * block.wanted_bytes) return false;
   if (keyspace.held().Find(entry) != nullptr) return false;
-  if (!store_.AppendRecord(entry, writer_.record_bytes_max(), &block.records)) {
-    pass.pinned_bytes += movable_bytes;
-    return false;
-  }
+  store_.AppendRecord(entry, &block.records);
   EntryBuilder::MarkSaved(marked);
   return true;
 }
 
-bool ColdMover::Clean(std::span<MoverDataset* const> datasets, size_t page) {
+absl::Status ColdMover::Clean(std::span<MoverDataset* const> datasets, size_t page) {
   NORN_COVER("tier_cleans_page");
   absl::Status status;
   bool was_locked = false;
@@ -189,8 +191,9 @@ bool ColdMover::Clean(std::span<MoverDataset* const> datasets, size_t page) {
     write();
   }
   for (MoverDataset* const dataset : datasets) dataset->Leave();
-  if (was_locked) writer_.CleanAgain(page);  // V7
-  return status.ok() && !was_locked;
+  if (!was_locked) return status;
+  writer_.CleanAgain(page);  // V7
+  return absl::AbortedError("a partition is locked");
 }
 
 }  // namespace norn

@@ -47,20 +47,18 @@ class MoverDataset {
 // The position and the results of a pass over all keys of a dataset.
 struct MoverPass {
   enum class Takes : uint8_t {
-    kIdle,          // movable values that no command has used since the last pass
-    kMovable,       // also those that were used
-    kUncompressed,  // as kMovable, but compressed strings count as pinned
-    kAll,           // as kMovable, and short values; for tests
+    kIdle,     // movable values that no command has used since the last pass
+    kMovable,  // also those that were used
+    kAll,      // as kMovable, and short values; for tests
   };
 
   Takes takes = Takes::kIdle;
+  MoveGain gain_min = MoveGain::kLow;  // values with a lower gain stay
   uint32_t partition = 0;
   uint32_t db = 0;
   uint64_t cursor = 0;
   bool ended = false;
-  bool skipped_some = false;  // a partition was locked
   uint64_t moved_values = 0;
-  uint64_t pinned_bytes = 0;  // of values that count as movable, but turned out not to be
 };
 
 class ColdMover {
@@ -71,8 +69,12 @@ class ColdMover {
   // Continues the pass until it has `block_bytes` of records or has ended, and makes those values
   // cold. Cleans pages first if few are free. Requires !pass.ended. Parks.
   // `datasets` are all that may have cold values; the pass is over the first.
+  // tier::NoFreePage: live records fill the file. Aborted: no page is free yet, because ColdRefs
+  // or locked partitions keep the cleaner from freeing one. Other errors are those of the disk.
   absl::Status MoveSome(std::span<MoverDataset* const> datasets, MoverPass& pass,
                         size_t block_bytes);
+  // Tells whether the last MoveSome found few free pages, and a page that only ColdRefs keep.
+  bool has_pinned_page() const { return has_pinned_page_; }
 
  private:
   // The origin of a record that is being written.
@@ -91,11 +93,12 @@ class ColdMover {
   size_t CopySome(MoverDataset& dataset, MoverPass& pass, Block& block);
   // Returns true if it has added the entry's record.
   bool Copy(Keyspace& keyspace, const Entry& entry, MoverPass& pass, Block& block);
-  // Returns false if a write has failed, or a record's partition was locked.
-  bool Clean(std::span<MoverDataset* const> datasets, size_t page);
+  // Aborted: a record's partition was locked. Other errors are those of tier::PageWriter::Append.
+  absl::Status Clean(std::span<MoverDataset* const> datasets, size_t page);
 
   ColdStore& store_;
   tier::PageWriter writer_;
+  bool has_pinned_page_ = false;
 };
 
 }  // namespace norn

@@ -193,6 +193,41 @@ TEST_F(ColdMoverTest, LockedPartitionsDoNotMakeTheCleanerUseUpTheFreePages) {
   EXPECT_EQ(Count(tier::Counter::kValues), db().Size());
 }
 
+TEST_F(ColdMoverTest, PagesThatRefsKeepDoNotPassForAFullFile) {
+  ColdBatch noted(&cold_.store);
+  absl::Status status;
+  while (status.ok()) {
+    for (int key = 0; key < 100; ++key) {
+      const EntryRef old = db().Peek(keyspace_.MakeKey(std::to_string(key)));
+      if (old) noted.Add(DbIndex{0}, *old);
+      Set(std::to_string(key), long_a_);
+    }
+    status = Pass(Takes::kMovable);
+  }
+  EXPECT_TRUE(absl::IsAborted(status));
+  EXPECT_TRUE(cold_.mover.has_pinned_page());
+  noted = ColdBatch(nullptr);
+  EXPECT_TRUE(Pass(Takes::kMovable).ok());
+}
+
+TEST_F(ColdMoverTest, TheBoundOfTheMovableValuesCoversTheirRecords) {
+  for (const size_t length : {200, 1000, 8000})
+    Set(std::to_string(length), std::string(length, 'v'));
+  Set(std::string(2000, 'k'), std::string(200, 'v'));
+  Set("8000", std::string(8100, 'v'));  // in the same block
+  const uint64_t bound = db().cold().movable.record_bytes();
+  ASSERT_TRUE(Pass(Takes::kMovable).ok());
+  EXPECT_EQ(db().cold().movable, MovableSums());
+  EXPECT_GE(bound, db().cold().cold_bytes);
+  EXPECT_LE(bound, db().cold().cold_bytes + 16);
+}
+
+TEST_F(ColdMoverTest, AValueWhoseRecordFitsNoPageIsNotMovable) {
+  for (const size_t length : {200, 1000})
+    Set(std::string(20'000 + length, 'k'), std::string(length, 'v'));
+  EXPECT_EQ(db().cold().movable, MovableSums());
+}
+
 TEST_F(ColdMoverTest, APausedReadCanTellALeavingValueFromAWrite) {
   struct Read final : OpenRead {
     void BeforeWrite(DbIndex, const Key&, const Entry* before) override {

@@ -1,12 +1,15 @@
 #include "engine/keyspace/cold_values.h"
 
 #include <algorithm>
+#include <iterator>
 #include <utility>
 
 #include "engine/base/check.h"
 #include "engine/base/knob.h"
 #include "engine/base/work.h"
+#include "engine/keyspace/cold_size.h"
 #include "engine/keyspace/entry_builder.h"
+#include "engine/structs/timed_listpack.h"
 
 namespace norn {
 namespace {
@@ -22,32 +25,39 @@ ColdStore::ColdStore(env::Env* env, uint64_t size_bytes, tier::TierFile::OnUnrea
       hash_seed_(hash_seed),
       value_bytes_max_(file_.page_bytes() / 2) {}
 
-bool ColdStore::Takes(const Entry& entry) const {
-  switch (entry.encoding()) {
-    case Encoding::kEmbedded:
-      return true;
-    case Encoding::kOutside:
-      return entry.value().block()->size_bytes <= value_bytes_max_;
-    case Encoding::kObject:
-      return entry.OutsideBytes() <= value_bytes_max_ &&
-             (entry.type() != ValueType::kNamed || codec_.TagOf(*entry.object()->Sums().type));
-    case Encoding::kInt:
-    case Encoding::kCold:
-      break;
+Movable ColdStore::SizesOf(const Entry& entry) const {
+  if (entry.IsCold() || entry.encoding() == Encoding::kInt) return {};
+  size_t stored_bytes = 0;
+  size_t encoded_bytes = 0;
+  if (entry.encoding() == Encoding::kObject) {
+    const Object& object = *entry.object();
+    if (object.FieldExpiryMs() != kNoDeadline) return {};
+    if (entry.type() == ValueType::kNamed && !codec_.TagOf(*object.Sums().type)) return {};
+    stored_bytes = object.UsedBytes();
+    encoded_bytes = object.EncodedBytesMax() + ColdCodec::kFrameBytesMax;
+  } else {
+    const ValueView value = entry.value();
+    const std::string_view bytes =
+        value.encoding == Encoding::kOutside ? value.block()->view() : value.embedded;
+    if (entry.type() == ValueType::kHash && TimedListpack::EarliestOf(bytes) != kNoDeadline)
+      return {};
+    stored_bytes = bytes.size();
+    encoded_bytes = entry.IsCompressed() ? entry.StringLength() : bytes.size();
   }
-  return false;
+  const size_t record_bytes = tier::RecordBytes(entry.key().size(), encoded_bytes);
+  if (stored_bytes > value_bytes_max_ || record_bytes > file_.record_bytes_max()) return {};
+  return {std::max({entry.OutsideBytes(), stored_bytes, size_t{1}}), record_bytes};
 }
 
-size_t ColdStore::MovableOutsideBytes(const Entry& entry) const {
-  const size_t bytes = entry.OutsideBytes();
-  return bytes >= kMovableBytesMin && Takes(entry) ? bytes : 0;
+Movable ColdStore::MovableOutside(const Entry& entry) const {
+  return entry.OutsideBytes() >= kMovableBytesMin ? SizesOf(entry) : Movable();
 }
 
 ObjectSums ColdStore::SumsOf(const Entry& cold) const {
   return {.type = &codec_.TypeOfTag(AddressOf(cold).tag()), .objects = 1};
 }
 
-bool ColdStore::AppendRecord(const Entry& entry, size_t bytes_max, std::string* records) const {
+void ColdStore::AppendRecord(const Entry& entry, std::string* records) const {
   const bool is_object = entry.encoding() == Encoding::kObject;
   StringScratch scratch;
   ByteBuffer payload;
@@ -56,10 +66,9 @@ bool ColdStore::AppendRecord(const Entry& entry, size_t bytes_max, std::string* 
                                  : entry.IsString() ? entry.String(scratch)
                                                     : entry.packed();
   NoteWork(1 + (is_object ? entry.object()->FreeEffort() : value.size() / 100));
-  if (tier::RecordBytes(entry.key().size(), value.size()) > bytes_max) return false;
+  CHECK(tier::RecordBytes(entry.key().size(), value.size()) <= SizesOf(entry).record_bytes);
   tier::AppendRecord(is_object ? tier::RecordForm::kPayload : tier::RecordForm::kBytes, entry.key(),
                      value, records);
-  return true;
 }
 
 DetachedValue ColdStore::Decode(const tier::Record& record, ValueType type) const {
@@ -95,15 +104,25 @@ void ColdValue::Visit(std::string_view key, const DetachedValue& value,
 
 void ColdBatch::Add(DbIndex db, const Entry& cold) {
   values_.push_back(ColdValue::Of(*store_, db, cold));
-  bytes_ += AddressOf(cold).size_bytes();
+  bytes_ += cold.ColdBytes();
+  largest_bytes_ = std::max(largest_bytes_, cold.ColdBytes() + ReturnedBytesOf(cold));
 }
+
+void ColdBatch::TakeFrom(ColdBatch& other) {
+  std::vector<ColdValue> values = std::exchange(other.values_, {});
+  std::ranges::move(values, std::back_inserter(values_));
+  bytes_ += std::exchange(other.bytes_, 0);
+  largest_bytes_ = std::max(largest_bytes_, std::exchange(other.largest_bytes_, 0));
+}
+
+uint64_t ColdBatch::ReadingBytes() const { return tier::kReadBatchBytes + largest_bytes_; }
 
 bool ColdBatch::IsFull() const { return bytes_ >= kColdBatchBytes.value(); }
 
 void ColdBatch::ReadValues(tier::Reading reading, TakeValue take) {
   if (empty()) return;
   std::vector<ColdValue> values = std::exchange(values_, {});
-  bytes_ = 0;
+  bytes_ = largest_bytes_ = 0;
   std::stable_sort(values.begin(), values.end(), [](const ColdValue& a, const ColdValue& b) {
     return a.ref.address().word() < b.ref.address().word();
   });

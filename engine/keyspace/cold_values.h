@@ -22,11 +22,15 @@ namespace norn {
 // Encodes objects, which the keyspace cannot do itself. Any thread may call it.
 class ColdCodec {
  public:
+  // The bytes around an object's encoding, such as its type, its count of elements and a checksum.
+  static constexpr size_t kFrameBytesMax = 32;
+
   virtual ~ColdCodec() = default;
 
   // Returns the tag by which a cold entry remembers this type, or nullopt if its values stay.
   virtual std::optional<uint8_t> TagOf(const NamedType& type) const = 0;
   virtual const NamedType& TypeOfTag(uint8_t tag) const = 0;
+  // Appends at most Object::EncodedBytesMax and kFrameBytesMax together.
   virtual void Encode(const Entry& entry, ByteBuffer& out) const = 0;
   // Returns the value as an object again, however small it is. Requires a payload of Encode.
   virtual DetachedValue Decode(std::string_view payload, uint64_t hash_seed) const = 0;
@@ -48,17 +52,15 @@ class ColdStore {
   tier::TierFile& file() { return file_; }
   const ColdCodec& codec() const { return codec_; }
 
-  // Tells whether the size and type of a value in memory allow it to leave. Ignores the minimum
-  // size.
-  bool Takes(const Entry& entry) const;
-  // Returns the memory of a value outside its entry if the store takes the value, and otherwise 0.
-  size_t MovableOutsideBytes(const Entry& entry) const;
+  // Returns the sizes of any value in memory that the file can take, however short it is.
+  Movable SizesOf(const Entry& entry) const;
+  // Returns the sizes of a value outside its entry that may become cold.
+  Movable MovableOutside(const Entry& entry) const;
   // Returns what a cold value of a named type adds to the sums of INFO.
   ObjectSums SumsOf(const Entry& cold) const;
 
-  // Appends the value's record to `records`. Returns false, and appends nothing, if the record
-  // would be longer than `bytes_max`.
-  bool AppendRecord(const Entry& entry, size_t bytes_max, std::string* records) const;
+  // Appends the value's record to `records`. Requires SizesOf(entry).
+  void AppendRecord(const Entry& entry, std::string* records) const;
   DetachedValue Decode(const tier::Record& record, ValueType type) const;
   // Reads the value of a cold entry while the thread waits.
   DetachedValue ReadNow(const Entry& cold);
@@ -95,9 +97,13 @@ class ColdBatch {
 
   // Requires the entry's lock.
   void Add(DbIndex db, const Entry& cold);
+  // Takes over all values of `other`.
+  void TakeFrom(ColdBatch& other);
   bool empty() const { return values_.empty(); }
   // The sum of the records' lengths.
   uint64_t bytes() const { return bytes_; }
+  // Returns the memory that reading takes at most, if the caller keeps no value.
+  uint64_t ReadingBytes() const;
   // Tells whether the batch has enough values to find their neighbours in the file.
   bool IsFull() const;
 
@@ -111,6 +117,7 @@ class ColdBatch {
   ColdStore* store_;
   std::vector<ColdValue> values_;
   uint64_t bytes_ = 0;
+  uint64_t largest_bytes_ = 0;  // of one record and its decoded value together
 };
 
 // Passes entries on to a visitor that needs their values. Cold values are read in batches, while

@@ -342,7 +342,9 @@ bool Db::OverwriteBlock(EntryRef found, std::string_view value, int64_t deadline
   BeforeWrite(*found, found.at_);  // first: a snapshot may borrow the block
   if (block->IsLent() && !NORN_PLANTED("lent-value")) return false;
   std::memmove(block->bytes(), value.data(), value.size());
+  if (contents_.cold_store != nullptr) contents_.RemoveColdOrMovable(*entry);
   block->size_bytes = value.size();
+  if (contents_.cold_store != nullptr) contents_.AddColdOrMovable(*entry);
   EntryBuilder::Overwrite(entry, BlockView(block));
   if (entry->has_deadline()) EntryBuilder::OverwriteDeadline(entry, deadline_ms);
   return true;

@@ -286,8 +286,9 @@ class Db {
   size_t PlainBytesOf(const Entry& entry) const;
   const CompressedSums& compressed() const { return contents_.compressed; }
   ColdSums cold() const {
-    return {contents_.cold.cold_bytes,
-            contents_.cold.movable_bytes + contents_.pool.MovableBytes()};
+    ColdSums sums = contents_.cold;
+    sums.movable += contents_.pool.movable();
+    return sums;
   }
 
   DbIndex index() const { return index_; }

@@ -48,13 +48,13 @@ void DbContents::RemoveCompressed(const Entry& entry) {
 }
 
 void DbContents::AddColdOrMovable(const Entry& entry) {
-  cold.movable_bytes += cold_store->MovableOutsideBytes(entry);
+  cold.movable.Add(cold_store->MovableOutside(entry));
   cold.cold_bytes += entry.ColdBytes();
   if (entry.IsCold()) cold_store->file().AddValue(AddressOf(entry));
 }
 
 void DbContents::RemoveColdOrMovable(const Entry& entry) {
-  cold.movable_bytes -= cold_store->MovableOutsideBytes(entry);
+  cold.movable.Remove(cold_store->MovableOutside(entry));
   cold.cold_bytes -= entry.ColdBytes();
   if (entry.IsCold()) cold_store->file().RemoveValue(AddressOf(entry));
 }
@@ -82,16 +82,16 @@ void DbContents::CheckInvariants(absl::FunctionRef<Key(std::string_view)> make_k
   CompressedSums found_compressed;
   SumsByType found_named_sums;
   ColdSums found_cold;
-  uint64_t movable_embedded_bytes = 0;
+  MovableSums movable_embedded;
   const auto add = [&](const Entry& entry) {
     if (entry.IsCompressed()) found_compressed.Add(entry);
     entry_bytes += entry.SizeBytes();
     found_outside_bytes += entry.OutsideBytes();
     found_outside_count += entry.encoding() >= Encoding::kOutside ? 1 : 0;
     if (entry.type() == ValueType::kNamed) found_named_sums.Add(SumsOf(entry));
-    if (cold_store != nullptr)
-      found_cold += {entry.ColdBytes(), cold_store->MovableOutsideBytes(entry)};
-    movable_embedded_bytes += entry.MovableEmbeddedBytes();
+    found_cold.cold_bytes += entry.ColdBytes();
+    if (cold_store != nullptr) found_cold.movable.Add(cold_store->MovableOutside(entry));
+    movable_embedded.Add(entry.MovableEmbedded());
     const int64_t field_expiry_ms = FieldExpiryOf(entry);
     if (field_expiry_ms == kNoDeadline) return;
     CHECK(field_expiry.Contains({field_expiry_ms, make_key(entry.key())}));
@@ -108,7 +108,7 @@ void DbContents::CheckInvariants(absl::FunctionRef<Key(std::string_view)> make_k
   CHECK(found_named_sums == named_sums);
   CHECK(found_compressed == compressed);
   CHECK(found_cold == cold);
-  CHECK(movable_embedded_bytes == pool.MovableBytes());
+  CHECK(movable_embedded == pool.movable());
   CHECK(deadlines == tables.marked_size());
   CHECK(timed == field_expiry.size());
   field_expiry.CheckInvariants();

@@ -55,13 +55,13 @@ struct CompressedSums {
 struct ColdSums {
   ColdSums& operator+=(const ColdSums& other) {
     cold_bytes += other.cold_bytes;
-    movable_bytes += other.movable_bytes;
+    movable += other.movable;
     return *this;
   }
   bool operator==(const ColdSums&) const = default;
 
-  uint64_t cold_bytes = 0;     // of records
-  uint64_t movable_bytes = 0;  // of memory
+  uint64_t cold_bytes = 0;  // of records
+  MovableSums movable;
 };
 
 struct DbContents {
@@ -135,7 +135,7 @@ struct DbContents {
   compression::DictionaryRefs dictionaries;
   HeldValues* held = nullptr;  // of discarded contents: it may keep objects instead of FreeSome
   ColdStore* cold_store = nullptr;  // null: no value becomes cold
-  ColdSums cold;                    // without the movable bytes that `pool` counts
+  ColdSums cold;                    // without the movable values that `pool` counts
 
  private:
   // Requires a value of kNamed.

@@ -84,12 +84,12 @@ void Defragmenter::MoveObjectItself(Db& db, Entry& entry) {
   std::unique_ptr<Object> old(entry.object());
   const size_t used_bytes = old->UsedBytes();
   const ObjectSums sums = old->Sums();
-  const size_t movable_bytes =
-      contents.cold_store == nullptr ? 0 : contents.cold_store->MovableOutsideBytes(entry);
+  const Movable movable =
+      contents.cold_store == nullptr ? Movable() : contents.cold_store->MovableOutside(entry);
   std::unique_ptr<Object> moved = old->Moved(mover_);
   if (moved == nullptr) return static_cast<void>(old.release());
   contents.outside_bytes += moved->UsedBytes() - used_bytes;
-  contents.cold.movable_bytes -= movable_bytes;
+  contents.cold.movable.Remove(movable);
   EntryBuilder::SetWord(&entry, reinterpret_cast<uint64_t>(moved.release()));
   if (contents.cold_store != nullptr) contents.AddColdOrMovable(entry);
   if (entry.type() != ValueType::kNamed) return;

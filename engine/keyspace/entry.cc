@@ -9,6 +9,7 @@
 #include "engine/compression/value_codec.h"
 #include "engine/keyspace/entry_builder.h"
 #include "engine/keyspace/reclaimer.h"
+#include "engine/structs/timed_listpack.h"
 #include "engine/tier/record.h"
 
 namespace norn {
@@ -19,6 +20,10 @@ constexpr size_t kLongBytes = 4 * 1024 * 1024;
 // An empty view may point nowhere, which memmove must not be given. The bytes may overlap.
 void CopyBytes(char* to, std::string_view from) {
   if (!from.empty()) std::memmove(to, from.data(), from.size());
+}
+
+bool HasFieldTtls(ValueType type, std::string_view packed) {
+  return type == ValueType::kHash && TimedListpack::EarliestOf(packed) != kNoDeadline;
 }
 
 // Writes the header of a block that is not lent. `allocation` is a result of AllocationBytes.
@@ -206,6 +211,16 @@ size_t Entry::ColdBytes() const {
   return IsCold() ? tier::ColdAddress(LoadWord(WordOffset())).size_bytes() : 0;
 }
 
+Movable Entry::MovableLongEmbedded() const {
+  // A record's header is longer than an entry's.
+  const Movable value{SizeBytes() - ValueOffset(),
+                      SizeBytes() + tier::kRecordAlignment + (IsCompressed() ? StringLength() : 0)};
+  const bool stays = value.memory_bytes < kMovableBytesMin ||
+                     value.record_bytes > tier::kRecordBytesInEveryFile ||
+                     HasFieldTtls(type(), StoredBytes());
+  return stays ? Movable() : value;
+}
+
 size_t Entry::PlainBytes() const {
   if (!IsCompressed()) return SizeBytes() + OutsideBytes() + ColdBytes();
   const size_t length = StringLength();
@@ -232,7 +247,7 @@ Entry* EntryBuilder::New(EntryPool& pool, std::string_view key, int64_t deadline
                          uint32_t access, const ValueView& value) {
   void* const memory = pool.Allocate(BytesFor(key.size(), deadline_ms != kNoDeadline, value));
   Entry* const entry = Construct(memory, key, deadline_ms, access, value);
-  if (const size_t bytes = entry->MovableEmbeddedBytes()) pool.AddMovable(bytes);
+  if (const Movable movable = entry->MovableEmbedded()) pool.movable().Add(movable);
   return entry;
 }
 
@@ -276,6 +291,13 @@ bool EntryBuilder::Overwrite(Entry* entry, const ValueView& value) {
         EntryPool::RoundUp(offset + entry->value_bytes_)) {
       return false;
     }
+    // Entry::MovableEmbedded must not change.
+    if (value.embedded.size() > kMovableBytesMin - 8 &&
+        (value.compressed || entry->IsCompressed() ||
+         HasFieldTtls(value.type, value.embedded) !=
+             HasFieldTtls(value.type, entry->StoredBytes()))) {
+      return false;
+    }
     entry->value_bytes_ = static_cast<uint8_t>(value.embedded.size());
     // The value may be a part of what it replaces.
     CopyBytes(reinterpret_cast<char*>(entry) + offset, value.embedded);
@@ -307,7 +329,7 @@ std::span<char> EntryBuilder::EmbeddedBytes(Entry* entry) {
 }
 
 void EntryBuilder::FreeShell(EntryPool& pool, Entry* entry) {
-  if (const size_t bytes = entry->MovableEmbeddedBytes()) pool.RemoveMovable(bytes);
+  if (const Movable movable = entry->MovableEmbedded()) pool.movable().Remove(movable);
   pool.Free(entry, entry->SizeBytes());
 }
 

@@ -29,6 +29,7 @@
 #include "engine/base/allocation.h"
 #include "engine/base/check.h"
 #include "engine/base/number.h"
+#include "engine/keyspace/movable.h"
 #include "engine/keyspace/object.h"
 
 namespace norn {
@@ -63,8 +64,6 @@ struct StringScratch {
 // length) and a cache miss; a string of another length class then moves its whole entry, which at this length still
 // costs less than a miss.
 inline constexpr size_t kEmbeddedBytesMax = 255;
-// A value that takes less memory does not become cold.
-inline constexpr size_t kMovableBytesMin = 128;
 
 // A string outside its entry, with room to grow in place (APPEND, SETRANGE, SETBIT).
 //
@@ -198,12 +197,11 @@ class Entry {
     if (IsCold()) return ColdBytes();
     return IsCompressed() ? StringMemoryBytes(StringLength()) : OutsideBytes();
   }
-  // The room of an embedded value if that is enough for it to become cold, and otherwise 0. It does
-  // not change while the entry lives.
-  size_t MovableEmbeddedBytes() const {
-    if (value_bytes_ <= kMovableBytesMin - 8) return 0;
-    const size_t bytes = SizeBytes() - ValueOffset();
-    return bytes >= kMovableBytesMin ? bytes : 0;
+  // Returns the sizes of an embedded value that may become cold. They do not change while the entry
+  // lives.
+  Movable MovableEmbedded() const {
+    if (value_bytes_ <= kMovableBytesMin - 8) return {};
+    return MovableLongEmbedded();
   }
   // Both sizes together, as they would be without compression and in memory.
   size_t PlainBytes() const;
@@ -232,6 +230,7 @@ class Entry {
   size_t ValueOffset() const { return KeyOffset() + KeyBytes(); }
 
   std::string_view StoredBytes() const;  // of kEmbedded or kOutside
+  Movable MovableLongEmbedded() const;
 
   uint64_t LoadWord(size_t offset) const {
     uint64_t word;

@@ -26,7 +26,7 @@ class EntryBuilder {
                         const ValueView& value);
 
   // Writes `value` over that of `entry` if it fits the allocation as it is: the same type and encoding, and for embedded
-  // strings the same rounded length. False: nothing was written. An outside value that is overwritten is the caller's.
+  // values the same rounded length and Entry::MovableEmbedded. False: nothing was written. An outside value that is overwritten is the caller's.
   static bool Overwrite(Entry* entry, const ValueView& value);
   // As Overwrite, but also changes the encoding. Requires that neither value is embedded.
   static void OverwriteForm(Entry* entry, const ValueView& value);

@@ -123,7 +123,7 @@ EntryPool::EntryPool(EntryPool&& other) noexcept : EntryPool() {
   std::swap(slab_count_, other.slab_count_);
   std::swap(spare_, other.spare_);
   std::swap(used_bytes_, other.used_bytes_);
-  std::swap(movable_bytes_, other.movable_bytes_);
+  std::swap(movable_, other.movable_);
   std::swap(large_bytes_, other.large_bytes_);
   std::swap(cut_bytes_, other.cut_bytes_);
   std::swap(dirty_free_slabs_, other.dirty_free_slabs_);
@@ -502,7 +502,7 @@ bool EntryPool::DropSome(size_t slabs) {
   mixed_classes_ = {};
   spare_ = nullptr;
   used_bytes_ = 0;
-  movable_bytes_ = 0;
+  movable_ = {};
   cut_bytes_ = 0;
   live_ = 0;
   quarantine_.assign(quarantine_.size(), {});

@@ -31,6 +31,8 @@
 #include <utility>
 #include <vector>
 
+#include "engine/keyspace/movable.h"
+
 namespace norn {
 
 class BlockMover;
@@ -58,10 +60,9 @@ class EntryPool {
 
   // Live allocations, rounded up; slabs' unused rest not counted.
   uint64_t UsedBytes() const { return used_bytes_; }
-  // The sum of Entry::MovableEmbeddedBytes, which EntryBuilder keeps.
-  uint64_t MovableBytes() const { return movable_bytes_; }
-  void AddMovable(size_t bytes) { movable_bytes_ += bytes; }
-  void RemoveMovable(size_t bytes) { movable_bytes_ -= bytes; }
+  // The sums of Entry::MovableEmbedded, which EntryBuilder keeps.
+  MovableSums& movable() { return movable_; }
+  const MovableSums& movable() const { return movable_; }
   // What the pool has taken from the allocator.
   uint64_t ReservedBytes() const;
   size_t LiveCount() const { return live_; }
@@ -144,7 +145,7 @@ class EntryPool {
   // Cells and their bytes: a ring of kQuarantine, only under AddressSanitizer.
   std::vector<std::pair<void*, size_t>> quarantine_;
   size_t quarantine_next_ = 0;
-  uint64_t movable_bytes_ = 0;
+  MovableSums movable_;
   Mixed mixed_;
   std::array<MixedClass, kClasses> mixed_classes_;
 };

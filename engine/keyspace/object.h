@@ -18,6 +18,8 @@ class Object {
 
   // All memory that the object owns, itself included. Must not depend on the number of elements in cost.
   virtual size_t UsedBytes() const = 0;
+  // Returns an upper bound for the length of its encoding as a cold value (ColdCodec), at constant cost.
+  virtual size_t EncodedBytesMax() const { return UsedBytes(); }
   // A deep copy.
   virtual std::unique_ptr<Object> Copy() const = 0;
   // Roughly the allocations that destroying it frees; above Reclaimer::kEffortAtOnce it is destroyed in steps.

@@ -255,10 +255,7 @@ absl::Status NodeReplication::WriteSnapshot(
             journal_.Settle();
             const SnapshotPlace place = at_cut();
             SnapshotFields fields = SnapshotAux(states_[0]->env, false);
-            const uint64_t plain_bytes = DataBytesOf(*states_[0]) +
-                                         CompressedSumsOf(*states_[0]).SavedBytes() +
-                                         ColdBytesOf(*states_[0]);
-            fields.emplace_back("norn-data-bytes", std::to_string(plain_bytes));
+            fields.emplace_back("norn-data-bytes", std::to_string(PlainDataBytesOf(*states_[0])));
             fields.emplace_back("repl-stream-db", std::to_string(place.stream_db));
             fields.emplace_back("repl-id", place.id);
             fields.emplace_back("repl-offset", std::to_string(place.offset));
@@ -362,7 +359,7 @@ class NodeReplication::FullSyncRoom final : public persist::ByteSource {
   // fills as much of the file as it can.
   uint64_t TierBytes() const {
     if (state_.tier == nullptr || state_.options().maxmemory == 0) return 0;
-    return TierBytesMax(state_.tier->store().file().size_bytes());
+    return tier::RecordBytesMax(state_.tier->store().file().size_bytes());
   }
 
   bool IsNearLimit(uint64_t more_bytes) {
@@ -407,7 +404,11 @@ class NodeReplication::FullSyncRoom final : public persist::ByteSource {
     const uint64_t bytes_min = SaturatingSub(
         compresses_ ? info.compressed.stored_bytes : info.data_bytes.value_or(0), TierBytes());
     const bool grows = !compresses_ && info.compressed.SavedBytes() > 0;
-    std::string cause = state_.tier != nullptr ? " and its tier-size" : "";
+    std::string cause;
+    if (state_.tier != nullptr) {
+      cause = fmt::format(" and its tier-size: raise tier-size to {}mb",
+                          (tier::SizeBytesFor(info.data_bytes.value_or(0)) >> 20) + 1);
+    }
     if (grows && state_.tier == nullptr) {
       cause = fmt::format(": it takes {} bytes there and {} here, where value-compression is off",
                           SaturatingSub(bytes_min, info.compressed.SavedBytes()), bytes_min);

@@ -15,6 +15,8 @@ constexpr std::array kDecodeOptions = {
     &config::DataOptions::stream_idmp_duration, &config::DataOptions::stream_idmp_maxsize};
 // Keeps the shared words away from 0 and UINT64_MAX (Executor::CompareAndSwap).
 constexpr uint64_t kOptionBias = uint64_t{1} << 62;
+// Precedes a named type's tag and its image. No DUMP payload begins with this byte.
+constexpr char kImageMark = '\xff';
 
 }  // namespace
 
@@ -36,7 +38,7 @@ void DumpCodec::Adopt(const config::DataOptions& options) {
 }
 
 std::optional<uint8_t> DumpCodec::TagOf(const NamedType& type) const {
-  if (!type.may_be_cold) return std::nullopt;
+  if (type.read_image == nullptr) return std::nullopt;
   const std::span<const NamedType* const> types = NamedTypes();
   return static_cast<uint8_t>(std::find(types.begin(), types.end(), &type) - types.begin());
 }
@@ -44,11 +46,19 @@ std::optional<uint8_t> DumpCodec::TagOf(const NamedType& type) const {
 const NamedType& DumpCodec::TypeOfTag(uint8_t tag) const { return *NamedTypes()[tag]; }
 
 void DumpCodec::Encode(const Entry& entry, ByteBuffer& out) const {
-  AppendDumpPayload(entry, {.compress = false}, out);
+  if (entry.type() != ValueType::kNamed) return AppendDumpPayload(entry, {.compress = false}, out);
+  const NamedObject& object = NamedObjectOf(entry);
+  out.Append(kImageMark);
+  out.Append(static_cast<char>(TagOf(object.type()).value()));
+  object.AppendImage(out);
 }
 
 // A value that has shrunk would otherwise return packed, and change its encoding and its order.
 DetachedValue DumpCodec::Decode(std::string_view payload, uint64_t hash_seed) const {
+  if (payload.starts_with(kImageMark)) {
+    const NamedType& type = TypeOfTag(static_cast<uint8_t>(payload[1]));
+    return DetachedValue::OfObject(ValueType::kNamed, type.read_image(payload.substr(2)));
+  }
   config::DataOptions options = config::DataDefaults();
   for (size_t index = 0; index < kDecodeOptions.size(); ++index) {
     options.*kDecodeOptions[index] = static_cast<int64_t>(

@@ -1,5 +1,6 @@
 #pragma once
-// DumpCodec: encodes the objects of cold values as DUMP payloads (engine/tier/rules.md).
+// DumpCodec: encodes the objects of cold values (engine/tier/rules.md): those of core types as DUMP
+// payloads, and those of named types as their images.
 
 #include <cstdint>
 #include <optional>

@@ -77,6 +77,7 @@ class FieldTable {
   // during which no field moves makes it exact.
   int64_t ExpiryBoundMs() const { return DeadlineCount() == 0 ? Field::kNoDeadline : bound_ms_; }
   size_t UsedBytes() const { return sizeof(*this) + table_.UsedBytes() + field_bytes_; }
+  size_t field_bytes() const { return field_bytes_; }  // the part of UsedBytes that the fields take
 
   // The field, until the next change; null when there is none.
   const Field* Find(std::string_view name) const;

@@ -44,6 +44,8 @@ class PackedNode {
   bool is_folded() const { return form_ == Form::kFolded; }
   bool is_compressed() const { return form_ == Form::kLzf; }
   size_t UsedBytes() const;  // without the node itself
+  // Returns how many bytes longer the node is when it is open.
+  size_t SavedBytes() const { return is_open() ? 0 : size_bytes_ - packed_bytes_; }
 
   // The bytes; in `scratch` if the node is packed.
   std::string_view Read(std::string& scratch) const;
@@ -83,6 +85,22 @@ class PackedNode {
   uint16_t front_bytes_ = 0;  // 0: packed
   bool is_large_ = false;
   Form form_ = Form::kOpen;
+};
+
+// The sums over the nodes of one collection.
+struct PackedNodeSums {
+  void Add(const PackedNode& node) {
+    used_bytes += node.UsedBytes();
+    saved_bytes += node.SavedBytes();
+  }
+  void Remove(const PackedNode& node) {
+    used_bytes -= node.UsedBytes();
+    saved_bytes -= node.SavedBytes();
+  }
+  bool operator==(const PackedNodeSums&) const = default;
+
+  size_t used_bytes = 0;
+  size_t saved_bytes = 0;
 };
 
 class PackedNode::Storage final : public PackedBytes {

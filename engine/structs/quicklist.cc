@@ -83,7 +83,7 @@ bool Quicklist::IsInner(size_t node) const {
 }
 
 void Quicklist::Open(size_t node) {
-  node_bytes_ -= nodes_[node].UsedBytes();
+  node_sums_.Remove(nodes_[node]);
   nodes_[node].Open();
 }
 
@@ -92,7 +92,7 @@ void Quicklist::Settle(size_t node) {
   if (IsInner(node) && settled.is_open() && settled.size_bytes() >= kCompressBytesMin) {
     settled.Compress(settled.size_bytes() - kSavedBytesMin);
   }
-  node_bytes_ += settled.UsedBytes();
+  node_sums_.Add(settled);
 }
 
 void Quicklist::SettleEnds() {
@@ -125,9 +125,9 @@ void Quicklist::OpenNode(size_t node) {
 void Quicklist::FoldNode(size_t node) {
   Node& folded = nodes_[node];
   if (!folded.is_open() || folded.is_large() || folded.size_bytes() < kFoldBytesMin) return;
-  node_bytes_ -= folded.UsedBytes();
+  node_sums_.Remove(folded);
   folded.Fold(folded.size_bytes() - folded.size_bytes() / 8);
-  node_bytes_ += folded.UsedBytes();
+  node_sums_.Add(folded);
 }
 
 // ---- nodes ----
@@ -141,7 +141,7 @@ void Quicklist::InsertNode(size_t node, Node&& made) {
 
 void Quicklist::RemoveNode(size_t node) {
   size_ -= nodes_[node].count();
-  node_bytes_ -= nodes_[node].UsedBytes();
+  node_sums_.Remove(nodes_[node]);
   nodes_.erase(nodes_.begin() + static_cast<ptrdiff_t>(node));
   row_bytes_ = RowBytes(nodes_.size());
   SettleEnds();
@@ -434,7 +434,7 @@ void QuicklistReader::Next() {
 
 void Quicklist::CheckInvariants() const {
   size_t size = 0;
-  size_t bytes = 0;
+  PackedNodeSums sums;
   for (size_t i = 0; i < nodes_.size(); ++i) {
     const Node& node = nodes_[i];
     std::string scratch;
@@ -451,10 +451,10 @@ void Quicklist::CheckInvariants() const {
       CHECK(node.count() == 1 || limits_.Allow(node.size_bytes(), node.count()));  // I1
     }
     size += node.count();
-    bytes += node.UsedBytes();
+    sums.Add(node);
   }
   CHECK(size == size_);
-  CHECK(bytes == node_bytes_);
+  CHECK(sums == node_sums_);
   CHECK(row_bytes_ == RowBytes(nodes_.size()));
 }
 

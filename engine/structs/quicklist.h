@@ -58,7 +58,9 @@ class Quicklist {
   size_t size() const { return size_; }
   size_t node_count() const { return nodes_.size(); }
   // All of it, itself included.
-  size_t UsedBytes() const { return sizeof(*this) + node_bytes_ + row_bytes_; }
+  size_t UsedBytes() const { return sizeof(*this) + node_sums_.used_bytes + row_bytes_; }
+  // Returns the bytes that folded and compressed nodes save.
+  size_t SavedBytes() const { return node_sums_.saved_bytes; }
 
   // ---- elements. Values must not lie in this list. ----
   // Requires index < size().
@@ -130,7 +132,7 @@ class Quicklist {
   QuicklistLimits limits_;
   std::deque<Node> nodes_;
   size_t size_ = 0;
-  size_t node_bytes_ = 0;  // what the nodes own
+  PackedNodeSums node_sums_;
   size_t row_bytes_ = RowBytes(0);
 };
 

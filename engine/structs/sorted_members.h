@@ -34,6 +34,9 @@ class SortedMembers {
   size_t UsedBytes() const {
     return sizeof(*this) + table_.UsedBytes() + tree_.UsedBytes() + member_bytes_;
   }
+  size_t member_bytes() const {
+    return member_bytes_;
+  }  // the part of UsedBytes that the members take
   const ScoreTree& tree() const { return tree_; }
 
   // The member, until the next change; null when there is none.

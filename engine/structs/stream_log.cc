@@ -249,10 +249,10 @@ class StreamLog::Reader {
 StreamLog::StreamLog(const StreamLog& other)
     : nodes_(other.nodes_),
       size_(other.size_),
-      node_bytes_(other.node_bytes_),
+      node_sums_(other.node_sums_),
       first_id_(other.first_id_) {}
 
-size_t StreamLog::UsedBytes() const { return node_bytes_ + nodes_.size() * kSlotBytes; }
+size_t StreamLog::UsedBytes() const { return node_sums_.used_bytes + nodes_.size() * kSlotBytes; }
 
 bool StreamLog::FreeSome(size_t effort) {
   // From the back: what is left of the tree is then not moved about.
@@ -262,36 +262,36 @@ bool StreamLog::FreeSome(size_t effort) {
 
 void StreamLog::Change(Nodes::iterator node, absl::FunctionRef<void(Listpack&)> change) {
   Expand(node);
-  node_bytes_ -= node->second.UsedBytes();
+  node_sums_.Remove(node->second);
   PackedNode::Storage storage(node->second);
   Listpack listpack(storage);
   change(listpack);
-  node_bytes_ += node->second.UsedBytes();
+  node_sums_.Add(node->second);
 }
 
 void StreamLog::Expand(Nodes::iterator node) {
   if (!node->second.is_compressed()) return;
   // It may change now, and be compressed again.
   if (opened_ != nullptr && opened_->id == node->first) opened_->bytes.clear();
-  node_bytes_ -= node->second.UsedBytes();
+  node_sums_.Remove(node->second);
   node->second.Open();
-  node_bytes_ += node->second.UsedBytes();
+  node_sums_.Add(node->second);
 }
 
 void StreamLog::AddNode(StreamId id, PackedNode node) {
-  node_bytes_ += node.UsedBytes();
+  node_sums_.Add(node);
   nodes_.emplace_hint(nodes_.end(), id, std::move(node));
   if (nodes_.size() < kOpenAtEnd + 2) return;
   PackedNode& inner = std::prev(nodes_.end(), kOpenAtEnd + 1)->second;
-  node_bytes_ -= inner.UsedBytes();
+  node_sums_.Remove(inner);
   if (inner.is_open() && inner.size_bytes() >= kCompressBytesMin) {
     inner.Compress(inner.size_bytes() - inner.size_bytes() / 8);
   }
-  node_bytes_ += inner.UsedBytes();
+  node_sums_.Add(inner);
 }
 
 StreamLog::Nodes::iterator StreamLog::FreeNode(Nodes::iterator node) {
-  node_bytes_ -= node->second.UsedBytes();
+  node_sums_.Remove(node->second);
   const StreamId id = node->first;
   nodes_.erase(node);
   // Among those at the end there is one more (I3).
@@ -601,7 +601,8 @@ bool StreamNodeIsValid(StreamId id, std::string_view listpack) {
 
 void StreamLog::CheckInvariants() const {
   uint64_t live = 0;
-  size_t bytes = 0, index = 0;
+  PackedNodeSums sums;
+  size_t index = 0;
   StreamId last;
   std::string scratch;
   for (const auto& [id, node] : nodes_) {
@@ -614,11 +615,11 @@ void StreamLog::CheckInvariants() const {
     const bool open = index == 0 || index + kOpenAtEnd >= nodes_.size();
     CHECK(!open || !node.is_compressed());  // I3
     live += node.count();
-    bytes += node.UsedBytes();
+    sums.Add(node);
     ++index;
   }
   CHECK(live == size_);  // I4
-  CHECK(bytes == node_bytes_);
+  CHECK(sums == node_sums_);
   StreamId first;
   Visit(kStreamIdMin, kStreamIdMax, StreamDirection::kUp, [&](const StreamEntry& entry) {
     first = entry.id();

@@ -105,9 +105,10 @@ class StreamLog {
 
   uint64_t size() const { return size_; }
   size_t node_count() const { return nodes_.size(); }
-  size_t UsedBytes() const;                              // without the log itself
-  bool FreeSome(size_t effort);                          // as Object's
-  bool MoveSome(MoveCursor& cursor, BlockMover& mover);  // block_mover.h
+  size_t UsedBytes() const;                                     // without the log itself
+  size_t SavedBytes() const { return node_sums_.saved_bytes; }  // by compressed nodes
+  bool FreeSome(size_t effort);                                 // as Object's
+  bool MoveSome(MoveCursor& cursor, BlockMover& mover);         // block_mover.h
   StreamId first_id() const { return first_id_; }
   StreamId last_id() const;  // the highest of a live entry, zero when there is none
 
@@ -156,7 +157,7 @@ class StreamLog {
 
   Nodes nodes_;
   uint64_t size_ = 0;
-  size_t node_bytes_ = 0;
+  PackedNodeSums node_sums_;
   StreamId first_id_;
   mutable std::unique_ptr<Opened> opened_;
 };

@@ -46,9 +46,15 @@ void TimedListpack::Split() {
   CHECK(listpack_bytes <= bytes.size() - kEarliestBytes);
   listpack_ = bytes.substr(0, listpack_bytes);
   suffix_ = bytes.substr(listpack_bytes);
+  earliest_ms_ = EarliestOf(bytes);
+}
+
+int64_t TimedListpack::EarliestOf(std::string_view bytes) {
+  if (bytes.back() == '\xff') return kNoExpiry;
+  CHECK(bytes.size() > kEarliestBytes);
   uint64_t stored = 0;
   std::memcpy(&stored, bytes.data() + bytes.size() - kEarliestBytes, kEarliestBytes);
-  earliest_ms_ = static_cast<int64_t>(stored - 1);
+  return static_cast<int64_t>(stored - 1);
 }
 
 int64_t TimedListpack::TimeAt(uint32_t position) const {

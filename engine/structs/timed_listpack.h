@@ -25,6 +25,9 @@ class TimedListpack {
   // `times_ms` has one for each field, in order. Requires that each is kNoExpiry or not negative.
   static std::string Encode(std::string_view listpack, std::span<const int64_t> times_ms);
 
+  // Returns earliest_ms() from the last bytes alone, so the listpack may be half written.
+  static int64_t EarliestOf(std::string_view bytes);
+
   TimedListpack() = default;
   // Requires a valid listpack, or what Encode returned.
   explicit TimedListpack(std::string_view bytes) : listpack_(bytes) {

@@ -11,6 +11,7 @@ namespace norn::tier {
 namespace {
 
 constexpr size_t kFreePagesWanted = 5;
+constexpr size_t kOpenPagesMax = 8;
 constexpr size_t kPagesPerSurvey = 4096;
 
 // Returns the length of the first records that fit into `room_bytes` together.
@@ -31,14 +32,22 @@ bool IsNoFreePage(const absl::Status& status) { return absl::IsOutOfRange(status
 
 PageWriter::PageWriter(TierFile& file) : file_(file), pages_(file.page_count()) {}
 
-bool PageWriter::OpenNextPage(Purpose purpose) {
-  if (free_.size() <= (purpose == Purpose::kCleaning ? 0 : 1)) return false;  // V7
+std::optional<size_t> PageWriter::PageFor(std::string_view records, Purpose purpose) {
+  const size_t bytes = ParseRecord(records).value().whole.size();
+  CHECK(bytes <= file_.record_bytes_max());
+  for (const size_t page : open_) {
+    if (bytes <= RoomIn(page)) return page;
+  }
+  if (free_.size() <= (purpose == Purpose::kCleaning ? 0 : 1)) return std::nullopt;  // V7
+  // Filling a little room would cost many short writes.
+  std::erase_if(open_, [this](size_t page) { return RoomIn(page) < file_.page_bytes() / 32; });
+  if (open_.size() == kOpenPagesMax)
+    open_.erase(std::ranges::min_element(open_, {}, [this](size_t page) { return RoomIn(page); }));
   const size_t page = free_.front();
   free_.pop_front();
   pages_[page] = {};
   file_.NextGeneration(page);
-  open_ = page;
-  return true;
+  return open_.emplace_back(page);
 }
 
 absl::Status PageWriter::Append(std::string_view records, Purpose purpose,
@@ -46,15 +55,11 @@ absl::Status PageWriter::Append(std::string_view records, Purpose purpose,
   // The open page may be the last one, which the cleaner has taken.
   if (purpose == Purpose::kNewValues && free_.empty()) return NoFreePage();
   while (!records.empty()) {
-    const size_t bytes =
-        open_ ? FittingBytes(records, file_.page_bytes() - pages_[*open_].written_bytes) : 0;
-    if (bytes == 0) {
-      CHECK(FittingBytes(records, record_bytes_max()) > 0);
-      if (!OpenNextPage(purpose)) return NoFreePage();
-      continue;
-    }
-    Page& page = pages_[*open_];
-    const uint64_t offset = uint64_t{*open_} * file_.page_bytes() + page.written_bytes;
+    const std::optional<size_t> index = PageFor(records, purpose);
+    if (!index) return NoFreePage();
+    const size_t bytes = FittingBytes(records, RoomIn(*index));
+    Page& page = pages_[*index];
+    const uint64_t offset = uint64_t{*index} * file_.page_bytes() + page.written_bytes;
     const SectorBuffer buffer(RoundUpToSector(bytes));
     std::memcpy(buffer.bytes().data(), records.data(), bytes);
     std::ranges::fill(buffer.bytes().subspan(bytes), '\0');
@@ -67,7 +72,7 @@ absl::Status PageWriter::Append(std::string_view records, Purpose purpose,
     NoteWork(bytes / 400);
     if (absl::Status status = file_.Write(offset, buffer.bytes()); !status.ok()) {
       written->resize(written_before);
-      open_.reset();  // the next attempt avoids these sectors
+      std::erase(open_, *index);  // the next attempt avoids these sectors
       return status;
     }
     page.written_bytes += static_cast<uint32_t>(buffer.bytes().size());
@@ -76,37 +81,48 @@ absl::Status PageWriter::Append(std::string_view records, Purpose purpose,
   return absl::OkStatus();
 }
 
-void PageWriter::Survey(size_t count, std::optional<size_t>& best, uint64_t& best_bytes) {
+void PageWriter::SurveySome(size_t count, Survey& survey, uint64_t& best_bytes) {
   for (; count > 0; --count, survey_at_ = (survey_at_ + 1) % pages_.size()) {
     Page& page = pages_[survey_at_];
-    if (page.is_listed || open_ == survey_at_) continue;
-    const uint64_t bytes = file_.ReferencedBytes(survey_at_);
-    if (bytes == 0) {
+    if (page.is_listed || (!open_.empty() && open_.back() == survey_at_)) continue;
+    const uint64_t referenced_bytes = file_.ReferencedBytes(survey_at_);
+    if (referenced_bytes == 0) {
       page.is_listed = true;
       free_.push_back(survey_at_);
+      std::erase(open_, survey_at_);
       if (unfinished_ == survey_at_) unfinished_.reset();
+      continue;
+    }
+    // The cleaner moves only the records of entries.
+    const uint64_t bytes =
+        referenced_bytes - std::min(referenced_bytes, file_.RefBytes(survey_at_));
+    if (bytes == 0) {
+      survey.has_pinned_page = true;
     } else if (!page.was_tried && bytes < best_bytes && bytes <= page.written_bytes / 16 * 15) {
-      best = survey_at_;
+      survey.page_to_clean = survey_at_;
       best_bytes = bytes;
     }
   }
 }
 
 // A large file is surveyed only until a page is found that is sparser than the average.
-std::optional<size_t> PageWriter::PageToClean() {
+PageWriter::Survey PageWriter::SurveyPages() {
   const uint64_t mean_bytes = file_.Load(Counter::kValueBytes) / pages_.size();
-  std::optional<size_t> best;
+  Survey survey;
   uint64_t best_bytes = UINT64_MAX;
   for (size_t left = pages_.size();
        left > 0 && free_.size() < kFreePagesWanted && best_bytes > mean_bytes;) {
     const size_t count = std::min(left, kPagesPerSurvey);
-    Survey(count, best, best_bytes);
+    SurveySome(count, survey, best_bytes);
     left -= count;
   }
-  if (unfinished_) best = std::exchange(unfinished_, std::nullopt);
-  if (free_.size() >= kFreePagesWanted || !best) return std::nullopt;
-  pages_[*best].was_tried = true;
-  return best;
+  if (unfinished_) survey.page_to_clean = std::exchange(unfinished_, std::nullopt);
+  if (free_.size() >= kFreePagesWanted) return {};
+  if (survey.page_to_clean) {
+    pages_[*survey.page_to_clean].was_tried = true;
+    std::erase(open_, *survey.page_to_clean);
+  }
+  return survey;
 }
 
 void PageWriter::ForgetAttempts() {

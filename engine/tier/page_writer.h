@@ -25,20 +25,22 @@ class PageWriter {
   // `file` outlives the writer.
   explicit PageWriter(TierFile& file);
 
-  // The longest record that Append takes.
-  size_t record_bytes_max() const { return file_.page_bytes() / 4 * 3; }
-
   // Writes `records`, which AppendRecord has made, and adds an address to `written` for each record
   // that is in the file. After a failure, those are the first records. The caller must refer to
-  // the addresses before its next call of PageToClean, which may free their pages. Parks.
+  // the addresses before its next call of SurveyPages, which may free their pages. Requires records of
+  // at most TierFile::record_bytes_max. Parks.
   enum class Purpose : uint8_t { kNewValues, kCleaning };
   absl::Status Append(std::string_view records, Purpose purpose, std::vector<ColdAddress>* written);
 
-  // Looks for pages that have become free. Returns a sparse page if too few are free, and nullopt
-  // if there are enough or no page is worth cleaning. Returns no page twice before ForgetAttempts.
-  std::optional<size_t> PageToClean();
+  // Both members are empty while enough pages are free.
+  struct Survey {
+    std::optional<size_t> page_to_clean = {};  // no page is named twice before ForgetAttempts
+    bool has_pinned_page = false;              // only ColdRefs keep some page from being free
+  };
+  // Looks for pages that have become free, and for the sparsest of the others.
+  Survey SurveyPages();
   void ForgetAttempts();
-  // Has PageToClean return this page next, because some of its records could not be moved yet.
+  // Has SurveyPages name this page next, because some of its records could not be moved yet.
   // Cleaning further pages in part could use up the free pages without freeing one.
   void CleanAgain(size_t page) { unfinished_ = page; }
 
@@ -53,14 +55,18 @@ class PageWriter {
     bool was_tried = false;  // by the cleaner
   };
 
-  // Lists the next pages that are free, and updates `best` with the sparsest of the others.
-  void Survey(size_t count, std::optional<size_t>& best, uint64_t& best_bytes);
-  bool OpenNextPage(Purpose purpose);
+  // Lists the next pages that are free, and updates `survey` with the others.
+  void SurveySome(size_t count, Survey& survey, uint64_t& best_bytes);
+  // Returns an open page with room for the first record. Opens a free page if there is none.
+  std::optional<size_t> PageFor(std::string_view records, Purpose purpose);
+  size_t RoomIn(size_t page) const { return file_.page_bytes() - pages_[page].written_bytes; }
 
   TierFile& file_;
   std::vector<Page> pages_;
   std::deque<size_t> free_;
-  std::optional<size_t> open_;
+  // The pages that take further records, oldest first. Short records fill the room that long ones
+  // have left, so the order of values hardly changes how many fit into the file.
+  std::vector<size_t> open_;
   std::optional<size_t> unfinished_;
   size_t survey_at_ = 0;
   // ForEachRecord keeps its buffer: a new one for each page would often take new resident memory.

@@ -22,6 +22,8 @@ inline constexpr size_t kRecordAlignment = 8;
 inline constexpr size_t kPageBytesMax = size_t{2} << 20;
 inline constexpr uint64_t kFileBytesMin = uint64_t{1} << 20;
 inline constexpr uint64_t kFileBytesMax = uint64_t{8} << 40;
+// Even the smallest file takes a record of this length.
+inline constexpr size_t kRecordBytesInEveryFile = size_t{12} * 1024;
 
 // The place of a record, in the one word that a cold entry has for it.
 class ColdAddress {

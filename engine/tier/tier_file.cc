@@ -15,8 +15,6 @@ namespace {
 
 // A small file gets smaller pages, so that it has this many.
 constexpr uint64_t kPagesMin = 64;
-// One batch of reads ends with the record that reaches this many bytes.
-constexpr size_t kBatchBytes = size_t{128} * 1024;
 // Generations wrap around before a page's word can overflow.
 constexpr uint64_t kGenerations = uint64_t{1} << 23;
 
@@ -34,7 +32,7 @@ uint64_t SectorOf(uint64_t offset) { return offset / kSectorBytes * kSectorBytes
 // records costs less than a second request.
 SectorRuns PlanBatch(std::span<const ColdAddress> addresses, size_t first, size_t* bytes) {
   SectorRuns runs;
-  for (size_t at = first; at < addresses.size() && *bytes < kBatchBytes; ++at) {
+  for (size_t at = first; at < addresses.size() && *bytes < kReadBatchBytes; ++at) {
     const uint64_t begin = SectorOf(addresses[at].offset());
     CHECK(runs.empty() || begin >= runs.back().begin);
     if (runs.empty() || begin > runs.back().end + kSectorBytes) {
@@ -84,8 +82,10 @@ TierFile::TierFile(env::Env* env, uint64_t size_bytes, OnUnreadable on_unreadabl
       page_bytes_(std::clamp<uint64_t>(std::bit_floor(size_bytes / kPagesMin), kSectorBytes,
                                        kPageBytesMax)),
       pages_(size_bytes / page_bytes_, env::SharedWord{kBias}),
+      page_refs_(pages_),
       waiting_since_(env == nullptr ? 0 : env->executor().Count()) {
   CHECK(size_bytes >= kFileBytesMin && size_bytes <= kFileBytesMax);
+  CHECK(record_bytes_max() >= kRecordBytesInEveryFile);
 }
 
 uint64_t TierFile::LoadBits(env::SharedWord* word) {
@@ -108,6 +108,7 @@ void TierFile::CountReference(ColdAddress address, Counter sum, int64_t sign) {
   const size_t page = address.offset() / page_bytes_;
   CHECK(sign > 0 || ReferencedBytes(page) >= address.size_bytes());  // V2
   AddBits(&pages_[page], change);
+  if (sum == Counter::kRefBytes) AddBits(&page_refs_[page], change);
 }
 
 void TierFile::AddValue(ColdAddress address) {

@@ -26,6 +26,8 @@
 namespace norn::tier {
 
 inline constexpr size_t kSectorBytes = env::BlockFile::kSectorBytes;
+// One batch of reads ends with the record that reaches this many bytes.
+inline constexpr size_t kReadBatchBytes = size_t{128} * 1024;
 constexpr uint64_t RoundUpToSector(uint64_t bytes) {
   return (bytes + kSectorBytes - 1) / kSectorBytes * kSectorBytes;
 }
@@ -77,6 +79,7 @@ class TierFile {
 
   uint64_t size_bytes() const { return uint64_t{page_bytes_} * pages_.size(); }
   size_t page_bytes() const { return page_bytes_; }
+  size_t record_bytes_max() const { return page_bytes_ / 4 * 3; }
   size_t page_count() const { return pages_.size(); }
 
   // Count an entry's reference to a record. Neither call parks.
@@ -96,6 +99,8 @@ class TierFile {
 
   // ---- for the one PageWriter ----
   uint64_t ReferencedBytes(size_t page) { return LoadBits(&pages_[page]) % kBias; }
+  // Returns the part of ReferencedBytes that ColdRefs count. The two are not read at one instant.
+  uint64_t RefBytes(size_t page) { return LoadBits(&page_refs_[page]) - kBias; }
   RecordPlace PlaceOf(uint64_t offset);
   // Makes all earlier records of the page invalid.
   void NextGeneration(size_t page);
@@ -130,6 +135,7 @@ class TierFile {
   const size_t page_bytes_;
   std::unique_ptr<env::BlockFile> file_;
   std::vector<env::SharedWord> pages_;
+  std::vector<env::SharedWord> page_refs_;
   std::array<Line, kCounters> counters_;
   std::vector<Line> waiting_since_;  // by executor; in nanoseconds above kBias
 };

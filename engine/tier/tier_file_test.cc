@@ -31,7 +31,7 @@ class TierFileTest : public ::testing::Test {
     std::string records;
     for (const std::string& value : values) AppendRecord(RecordForm::kBytes, "k", value, &records);
     std::vector<ColdAddress> written;
-    writer_.PageToClean();
+    writer_.SurveyPages();
     status_ = writer_.Append(records, purpose, &written);
     return written;
   }
@@ -118,16 +118,33 @@ TEST_F(TierFileTest, OnlyTheCleanerTakesTheLastFreePage) {
   EXPECT_EQ(Write({Large('b')}, Purpose::kCleaning).size(), 1U);
 }
 
-TEST_F(TierFileTest, AnUnfinishedPageIsCleanedBeforeAnyOther) {
+TEST_F(TierFileTest, APageThatOnlyRefsKeepIsReportedAndNotCleaned) {
   std::vector<ColdRef> refs;
   while (status_.ok()) {
     for (const ColdAddress address : Write({Large('a')})) refs.emplace_back(file_, address);
   }
   writer_.ForgetAttempts();
-  const size_t first = writer_.PageToClean().value();
+  const PageWriter::Survey survey = writer_.SurveyPages();
+  EXPECT_TRUE(survey.has_pinned_page);
+  EXPECT_FALSE(survey.page_to_clean);
+}
+
+TEST_F(TierFileTest, ShortRecordsFillTheRoomThatLongOnesHaveLeft) {
+  const std::vector<ColdAddress> written = Write({Large('a'), Large('b')});
+  for (const ColdAddress address : written) file_.AddValue(address);
+  EXPECT_EQ(Write({"short"}).at(0).offset() / file_.page_bytes(),
+            written.at(0).offset() / file_.page_bytes());
+}
+
+TEST_F(TierFileTest, AnUnfinishedPageIsCleanedBeforeAnyOther) {
+  while (status_.ok()) {
+    for (const ColdAddress address : Write({Large('a')})) file_.AddValue(address);
+  }
+  writer_.ForgetAttempts();
+  const size_t first = writer_.SurveyPages().page_to_clean.value();
   writer_.CleanAgain(first);
-  EXPECT_EQ(writer_.PageToClean(), first);
-  EXPECT_NE(writer_.PageToClean(), first);
+  EXPECT_EQ(writer_.SurveyPages().page_to_clean, first);
+  EXPECT_NE(writer_.SurveyPages().page_to_clean, first);
 }
 
 TEST_F(TierFileTest, AFailedWriteReturnsNoAddress) {

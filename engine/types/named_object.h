@@ -8,6 +8,7 @@
 #include <span>
 #include <string_view>
 
+#include "engine/base/byte_buffer.h"
 #include "engine/base/work_pace.h"
 #include "engine/keyspace/entry.h"
 #include "engine/keyspace/object.h"
@@ -74,8 +75,9 @@ struct NamedType {
   std::unique_ptr<NamedObject> (*load)(int version, ValueReader& in, const TypeRules& rules);
   // Tells whether `load` knows a version other than `version`. Null: it knows no other.
   bool (*reads_other)(int version) = nullptr;
-  // Its values may leave memory (engine/tier/rules.md). They must have no labels and name no keys.
-  bool may_be_cold = false;
+  // Reads what NamedObject::AppendImage wrote. Null: the type's values never leave memory
+  // (engine/tier/rules.md). Values that do must have no labels and name no keys.
+  std::unique_ptr<NamedObject> (*read_image)(std::string_view image) = nullptr;
 
   // A value of any other version is too new, which is not damage.
   bool Reads(int stored) const {
@@ -90,6 +92,9 @@ class NamedObject : public Object {
   virtual std::string_view encoding_name() const { return "raw"; }
   ObjectSums Sums() const override { return {.type = &type(), .objects = 1, .bytes = UsedBytes()}; }
   virtual void Save(ValueWriter& out) const = 0;
+  // Appends the value in a form that only this process reads, of at most EncodedBytesMax. Requires
+  // NamedType::read_image.
+  virtual void AppendImage(ByteBuffer& /*out*/) const { CHECK(type().read_image != nullptr); }
   // Adds what is equal for equal values, whatever their form.
   virtual void MixInto(DatasetDigest& digest) const = 0;
   // Commands that make the value again where `key` is not, of modest length each.

@@ -18,6 +18,8 @@ class TableObject final : public Object {
   explicit TableObject(FieldTable&& other) : table(std::move(other)) {}
 
   size_t UsedBytes() const override { return sizeof(Object) + table.UsedBytes(); }
+  // The lengths of a name and a value each take up to two bytes more in a payload.
+  size_t EncodedBytesMax() const override { return table.field_bytes() + 4 * table.size(); }
   std::unique_ptr<Object> Copy() const override { return std::make_unique<TableObject>(table); }
   size_t FreeEffort() const override { return table.size(); }
   bool FreeSome(size_t effort) override { return table.FreeSome(effort); }

@@ -6,7 +6,7 @@
 
 #include "engine/compression/value_codec.h"
 #include "engine/exec/memory/memory_budget.h"
-#include "engine/exec/memory/tier_account.h"
+#include "engine/tier/capacity.h"
 #include "net/wire/info_fields.h"
 
 namespace norn::net {
@@ -72,8 +72,9 @@ std::string WhySlotsDoNotFit(MigrationContext& context, const cluster::Migration
   if (!reply || reply->IsError()) return {};
   const std::string_view info = reply->text;
   const uint64_t maxmemory = NumberOfInfo(info, "maxmemory");
-  const uint64_t limit = maxmemory != 0 ? maxmemory + TierCapacity(NumberOfInfo(info, "tier_size"))
-                                        : NumberOfInfo(info, "memory_limit");
+  const uint64_t limit = maxmemory != 0
+                             ? tier::DataCapacity(maxmemory, NumberOfInfo(info, "tier_size"))
+                             : NumberOfInfo(info, "memory_limit");
   if (limit == 0 || NumberOfInfo(info, "value_compression") != 0) return {};
   const uint64_t used = SaturatingSub(NumberOfInfo(info, "used_memory"),
                                       NumberOfInfo(info, "mem_not_counted_for_evict")) +

@@ -180,8 +180,9 @@ void FeedDirectory::PollSpool(Entry& entry) {
     if (has_loaded || !StreamSpool::IsWanted(state(), stream_, entry.id)) return;
     // The spool calls this only until it is closed, which precedes the end of the entry.
     const auto wake = [this, &entry] { Wake(entry); };
-    entry.spool = std::make_shared<StreamSpool>(
-        state(), stream_, spools_, StreamSpool::Reader{entry.id, Describe(entry.id), wake});
+    entry.spool =
+        std::make_shared<StreamSpool>(state(), node_.snapshots(), stream_, spools_,
+                                      StreamSpool::Reader{entry.id, Describe(entry.id), wake});
   }
   if (has_loaded && entry.spool->empty()) return std::exchange(entry.spool, nullptr)->Close();
   if (has_loaded) entry.spool->BeginDrain();

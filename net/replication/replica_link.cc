@@ -663,7 +663,8 @@ bool ReplicaLink::AwaitMemory(const CommandBatch& batch, size_t batch_bytes) {
     if (spec != nullptr) flags |= spec->flags;
   }
   if ((flags & (kWrite | kMayReplicate)) == 0) return true;
-  const bool grows = (flags & kDenyOom) != 0;
+  const bool grows =
+      (flags & (kDenyOom | (state.tier != nullptr ? uint64_t{kTimesFields} : 0))) != 0;
   const auto must_wait = [&] {
     return paused_ || (grows ? state.budget.writes_wait : state.budget.drain_is_behind);
   };

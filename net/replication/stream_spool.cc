@@ -45,9 +45,10 @@ bool StreamSpool::IsWanted(ExecutorState& state, const PrimaryStream& stream, Cl
          env::ScratchDisk::Of(state.env.disk()) != nullptr;
 }
 
-StreamSpool::StreamSpool(ExecutorState& state, PrimaryStream& stream, SpoolTotals& totals,
-                         Reader reader)
+StreamSpool::StreamSpool(ExecutorState& state, const SnapshotWriter& snapshots,
+                         PrimaryStream& stream, SpoolTotals& totals, Reader reader)
     : state_(state),
+      snapshots_(snapshots),
       disk_(*env::ScratchDisk::Of(state.env.disk())),
       stream_(stream),
       totals_(totals),
@@ -179,7 +180,7 @@ absl::Status StreamSpool::RenewGrant() {
   if (space->is_memory) return absl::FailedPreconditionError("`dir` is a file system in memory");
   const uint64_t grant_bytes = kPiecesPerSync * kSpoolPieceBytes.value();
   const uint64_t snapshot_bytes =
-      std::max(state_.env.Stats().allocated_bytes, state_.memory->NodeBytes(state_.env.executor()));
+      std::max(state_.env.Stats().allocated_bytes, snapshots_.EstimateBytes());
   if (space->free_bytes < snapshot_bytes + totals_.unread_bytes + 2 * grant_bytes)  // S2
     return absl::ResourceExhaustedError("the rest of the disk is needed for snapshots and the AOF");
   granted_bytes_ = grant_bytes;

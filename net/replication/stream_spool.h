@@ -29,6 +29,7 @@
 #include "absl/status/status.h"
 #include "engine/env/scratch_disk.h"
 #include "engine/exec/partition/executor_state.h"
+#include "engine/node/storage/snapshot.h"
 #include "engine/replication/primary.h"
 
 namespace norn::net {
@@ -51,7 +52,8 @@ class StreamSpool : public std::enable_shared_from_this<StreamSpool> {
   static bool IsWanted(ExecutorState& state, const PrimaryStream& stream, ClientId id);
 
   // Requires env::ScratchDisk, and a feed for `reader.id`. All references outlive the spool's fiber.
-  StreamSpool(ExecutorState& state, PrimaryStream& stream, SpoolTotals& totals, Reader reader);
+  StreamSpool(ExecutorState& state, const SnapshotWriter& snapshots, PrimaryStream& stream,
+              SpoolTotals& totals, Reader reader);
 
   // Starts to write if the spool is wanted and has room.
   void Poll();
@@ -93,6 +95,7 @@ class StreamSpool : public std::enable_shared_from_this<StreamSpool> {
   void PauseWriting(std::string_view why);
 
   ExecutorState& state_;
+  const SnapshotWriter& snapshots_;
   env::ScratchDisk& disk_;
   PrimaryStream& stream_;
   SpoolTotals& totals_;

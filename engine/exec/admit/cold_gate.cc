@@ -6,6 +6,7 @@
 
 #include "absl/cleanup/cleanup.h"
 #include "engine/base/cover.h"
+#include "engine/base/words.h"
 #include "engine/base/work.h"
 #include "engine/command/access.h"
 #include "engine/exec/admit/queued_commands.h"
@@ -61,15 +62,19 @@ class ColdFetch {
     env::Executor& executor = state_.env.executor();
     // A primary's command cannot be refused, so it also needs room for its late reads (V9).
     if (session.from_primary && late_bytes_ != 0)
-      state_.tier->AwaitRoom(state_, bytes_ + late_bytes_);
+      state_.tier->AwaitRoom(state_, bytes_ + late_bytes_, &batch_);
     // Where no room can be made, late reads keep the values out of memory.
-    if (!state_.tier->AwaitRoom(state_, bytes_) &&
+    if (!state_.tier->AwaitRoom(state_, bytes_, &batch_) &&
         state_.memory->NodeBytes(executor) >= DataLimit(state_) / 16 * 17) {
       return;
     }
     NORN_COVER("tier_gate_reads");
     MemoryShare claim;
-    const absl::Cleanup release = [&] { state_.memory->Count(executor, claim, 0); };
+    const absl::Cleanup release = [&] {
+      state_.memory->Count(executor, claim, 0);
+      state_.tier->CountReturning(-static_cast<int64_t>(bytes_));
+    };
+    state_.tier->CountReturning(static_cast<int64_t>(bytes_));
     state_.memory->Count(executor, claim, bytes_);
     batch_.ReadValues(tier::Reading::kParks,
                       [this](const ColdValue& cold, std::string_view key, DetachedValue value) {
@@ -104,6 +109,16 @@ uint64_t ColdBytesOf(const CommandRef& command, DbIndex db, std::span<const uint
   ForEachColdEntry(*command.spec, command.Words(), db, partitions, state,
                    [&](const Entry& entry) { bytes += ReturnedBytesOf(entry); });
   return bytes;
+}
+
+bool KeepsHashInMemory(const CommandRef& command, DbIndex db, ExecutorState& state) {
+  CHECK(command.spec->Has(kTimesFields));
+  // HGETEX sets no TTL without an option, or with PERSIST.
+  if (WordIs(command.words[2], "fields") || WordIs(command.words[2], "persist")) return false;
+  const Key key = state.key_map.MakeKey(command.words[1]);
+  const EntryRef found = state.keyspaces[state.key_map.ShardOf(key)]->db(db).Peek(key);
+  if (!found || found->type() != ValueType::kHash) return false;
+  return found->IsCold() || found->MovableEmbedded() || state.tier->store().MovableOutside(*found);
 }
 
 [[gnu::noinline]] bool WaitsForTier(const CommandRef& command, DbIndex db, ExecutorState& state) {

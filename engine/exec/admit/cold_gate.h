@@ -2,7 +2,7 @@
 // Makes commands wait for tier-dir without a lock: for the cold values of their keys, and for room
 // in memory (V5 and V8 of engine/tier/rules.md). A value that the gate misses costs a late read.
 //
-// All functions require state.tier.
+// All functions but MayGrowData require state.tier.
 
 #include <cstdint>
 #include <span>
@@ -12,6 +12,16 @@
 #include "engine/exec/partition/lock_set.h"
 
 namespace norn {
+
+// Tells whether a full node may have to refuse the command. With a tier that includes the commands
+// that set field TTLs, because such a hash cannot leave memory (V12).
+inline bool MayGrowData(const CommandSpec& spec, const ExecutorState& state) {
+  return spec.Has(kDenyOom) || (spec.Has(kTimesFields) && state.tier != nullptr);
+}
+
+// Tells whether the command may give a hash its first field TTL, which then keeps a cold or movable
+// value in memory. Requires kTimesFields, and the lock of the command's key.
+bool KeepsHashInMemory(const CommandRef& command, DbIndex db, ExecutorState& state);
 
 // Returns the memory of the cold values that the command would read. Requires the locks of
 // `partitions`; keys of other partitions are ignored.

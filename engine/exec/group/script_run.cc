@@ -15,6 +15,7 @@
 #include "engine/command/errors.h"
 #include "engine/command/status_control.h"
 #include "engine/exec/admit/access_gate.h"
+#include "engine/exec/admit/cold_gate.h"
 #include "engine/exec/admit/gates.h"
 #include "engine/exec/admit/redirect.h"
 #include "engine/exec/admit/routing.h"
@@ -482,7 +483,7 @@ std::string ScriptRun::Refusal(const CommandRef& command) {
   if (call_.read_only_ && (spec.flags & (kWrite | kMayReplicate)) != 0) {
     return "ERR Write commands are not allowed from read-only scripts.";
   }
-  if (spec.Has(kDenyOom) && !session_.from_primary && !FitsBudget(command)) {
+  if (MayGrowData(spec, state_) && !session_.from_primary && !FitsBudget(command)) {
     return std::string(kNoRoomInProcess);
   }
   if (wrote || !spec.Has(kWrite)) return {};  // R5
@@ -536,7 +537,7 @@ std::string ScriptRun::RefusalByMemory(const CommandSpec& spec) {
   if (wrote || call_.read_only_ || session_.from_primary || spec.placement == Placement::kHome)
     return {};
   // Eviction also precedes a read, because the script may rely on the result.
-  if (group_.MakeRoom() || !spec.Has(kDenyOom) || allows_oom) return {};
+  if (group_.MakeRoom() || !MayGrowData(spec, state_) || allows_oom) return {};
   return std::string(OutOfMemoryText(state_));
 }
 

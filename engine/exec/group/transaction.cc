@@ -13,6 +13,7 @@
 #include "engine/command/latency_bucket.h"
 #include "engine/command/table.h"
 #include "engine/exec/admit/access_gate.h"
+#include "engine/exec/admit/cold_gate.h"
 #include "engine/exec/admit/gates.h"
 #include "engine/exec/admit/redirect.h"
 #include "engine/exec/admit/routing.h"
@@ -183,7 +184,7 @@ bool FitsMemory(const std::vector<QueuedWords>& queue, CommandGroup& group, cons
         (FlagsWithScripts(queued.Ref(), session, state) & kDenyOom) != 0) {
       return false;
     }
-    if (neediest == nullptr || spec->Has(kDenyOom)) neediest = spec;
+    if (neediest == nullptr || MayGrowData(*spec, state)) neediest = spec;
   }
   if (neediest == nullptr) return true;
   const bool is_local_write = state.condition.replica && !session.from_primary;

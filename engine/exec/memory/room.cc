@@ -67,6 +67,7 @@ bool Draw(ExecutorState& state, uint32_t partition) {
 // Tells whether the partition may grow without an eviction (V8 of engine/tier/rules.md).
 bool MayGrow(ExecutorState& state, uint32_t partition) {
   if (__builtin_expect(state.tier == nullptr, 1)) return Draw(state, partition);
+  state.tier->Publish(state, partition);  // or what Draw counts would pass for resident-only
   return !state.tier->IsFull(state) && (Draw(state, partition) || state.tier->MakesRoom(state));
 }
 

@@ -16,8 +16,6 @@ namespace {
 constexpr uint64_t kTierWorkerAwake = 1;
 constexpr uint64_t kTierWorkerAsleep = 2;
 
-// What cannot leave may fill so many tenths of maxmemory. The rest is for hot values.
-constexpr int kResidentOnlyTenths = 7;
 // The worker leaves this fraction of the limit to values in memory.
 constexpr uint64_t kHotPartMin = 16;
 // All partitions together leave about this fraction of maxmemory unpublished.
@@ -56,61 +54,46 @@ TierAccount::TierAccount(env::Executor& executor, ColdStore& store, uint32_t par
       worker_queue_(executor) {}
 
 void TierAccount::Publish(ExecutorState& state, uint32_t partition) {
-  const Keyspace& keyspace = *state.keyspaces[partition];
-  uint64_t used_bytes = 0;  // without what was deleted but not freed
-  for (uint32_t index = 0; index < keyspace.databases_used(); ++index) {
-    if (const Db* const db = keyspace.FindDb(DbIndex{index})) used_bytes += db->UsedBytes();
-  }
-  const uint64_t movable_bytes = keyspace.Cold().movable_bytes;
+  const MovableSums movable = state.keyspaces[partition]->Cold().movable;
   const uint64_t slack_bytes = state.options().maxmemory / kUnpublishedPart / shares_.size();
   Share& share = shares_[partition];
-  PublishBytes(executor_, movable_bytes_, share.movable_bytes, movable_bytes, slack_bytes);
-  PublishBytes(executor_, resident_only_bytes_, share.resident_only_bytes,
-               used_bytes - movable_bytes, slack_bytes);
-  if (LoadWord(executor_, &worker_state_) == kTierWorkerAsleep && WantsMoves(state, false))
-    WakeWorker();
+  PublishBytes(executor_, movable_bytes_, share.movable_bytes, movable.MemoryBytes(), slack_bytes);
+  PublishBytes(executor_, record_bytes_, share.record_bytes, movable.record_bytes(), slack_bytes);
+  if (LoadWord(executor_, &worker_state_) == kTierWorkerAsleep && WantsMoves(state)) WakeWorker();
 }
 
-uint64_t TierAccount::MovableBytes() {
-  return SaturatingSub(movable_bytes_.Load(executor_), PinnedBytes());
+tier::Usage TierAccount::UsageOf(ExecutorState& state) {
+  return {.maxmemory = state.options().maxmemory,
+          .memory_bytes_max = DataLimit(state),
+          .size_bytes = store_.file().size_bytes(),
+          .memory_bytes = UsedBytesOfNode(state),
+          .movable_bytes = movable_bytes_.Load(executor_) + returning_bytes_.Load(executor_),
+          .movable_record_bytes = record_bytes_.Load(executor_),
+          .cold_bytes = ColdBytes(),
+          .out_of_pages_bytes = out_of_pages_bytes_.Load(executor_)};
 }
-
-uint64_t TierAccount::ResidentOnlyBytes() {
-  return resident_only_bytes_.Load(executor_) +
-         std::min(PinnedBytes(), movable_bytes_.Load(executor_));
-}
-
-// A dataset with few movable values may use as much memory as it would without a tier.
-uint64_t TierAccount::ResidentOnlyLimit(const ExecutorState& state) {
-  const uint64_t maxmemory = state.options().maxmemory;
-  return maxmemory -
-         std::min(maxmemory / 10 * (10 - kResidentOnlyTenths), MovableBytes() + ColdBytes());
-}
-
-bool TierAccount::IsFull(ExecutorState& state) {
-  if (state.options().maxmemory == 0) return false;
-  if (ResidentOnlyBytes() >= ResidentOnlyLimit(state)) return true;
-  const uint64_t capacity =
-      TierCapacity(store_.file().size_bytes()) - lost_capacity_bytes_.Load(executor_);
-  return ColdBytes() >= capacity && UsedBytesOfNode(state) >= DataLimit(state) / 10 * 9;
-}
-
-bool TierAccount::FileTakesMore() { return ColdBytes() < TierBytesMax(store_.file().size_bytes()); }
 
 bool TierAccount::MakesRoom(ExecutorState& state) {
-  if (is_write_failing_.Load(executor_) != 0 || !FileTakesMore()) return false;
-  const bool evicts = state.options().maxmemory_policy != config::MaxmemoryPolicy::kNoEviction &&
-                      !state.condition.replica;
-  if (!evicts && is_out_of_pages_.Load(executor_) != 0) return false;
-  return MovableBytes() > DataLimit(state) / kHotPartMin;
+  const uint64_t out_of_pages_bytes = out_of_pages_bytes_.Load(executor_);
+  if (out_of_pages_bytes != 0 && ColdBytes() >= out_of_pages_bytes) return false;
+  return writes() != Writes::kFail && HasMoves(state);
+}
+
+bool TierAccount::HasMoves(ExecutorState& state) {
+  return movable_bytes_.Load(executor_) + returning_bytes_.Load(executor_) >
+             DataLimit(state) / kHotPartMin &&
+         ColdBytes() < tier::RecordBytesMax(store_.file().size_bytes());
 }
 
 bool TierAccount::LacksRoom(ExecutorState& state, uint64_t bytes) {
-  return state.options().maxmemory != 0 && UsedBytesOfNode(state) + bytes >= DataLimit(state) &&
-         MakesRoom(state);
+  const uint64_t limit = DataLimit(state);
+  // Reads that wait for a slow disk must not take the last room from writes to hot keys.
+  const uint64_t unused_bytes =
+      bytes == 0 ? std::min(returning_bytes_.Load(executor_), limit / kHotPartMin) : 0;
+  return limit != 0 && UsedBytesOfNode(state) + bytes >= limit + unused_bytes && MakesRoom(state);
 }
 
-bool TierAccount::AwaitRoom(ExecutorState& state, uint64_t bytes) {
+bool TierAccount::AwaitRoom(ExecutorState& state, uint64_t bytes, ColdBatch* batch) {
   if (LacksRoom(state, bytes)) {
     NORN_COVER("tier_waits_for_room");
     waits_.Add(executor_, 1);
@@ -122,10 +105,15 @@ bool TierAccount::AwaitRoom(ExecutorState& state, uint64_t bytes) {
     };
     env::Clock& clock = state.env.clock();
     const Instant deadline = clock.Now() + kRoomWaitMax;
+    // A late read would block its whole thread until the disk answers.
+    const auto outwaits_disk = [&] {
+      return batch != nullptr && !batch->empty() && StallOfTier(state) > Duration();
+    };
     do {
+      if (batch != nullptr && writes() == Writes::kAwaitPage) *batch = ColdBatch(&store_);
       WakeWorker();
       state.waits.Of("tier").Wait(clock.Now() + kRoomRecheck);
-    } while (LacksRoom(state, bytes) && clock.Now() < deadline);
+    } while (LacksRoom(state, bytes) && (clock.Now() < deadline || outwaits_disk()));
   }
   return state.options().maxmemory == 0 || UsedBytesOfNode(state) + bytes < DataLimit(state);
 }
@@ -146,14 +134,13 @@ bool TierAccount::AwaitRoomLending(ExecutorState& state, uint64_t bytes,
   return has_room;
 }
 
-bool TierAccount::WantsMoves(ExecutorState& state, bool ignores_pinned) {
-  // Only a pass notices that the pinned values which make the node full are gone.
-  if (ignores_pinned && PinnedBytes() != 0 && IsFull(state) && FileTakesMore()) return true;
+bool TierAccount::WantsMoves(ExecutorState& state) {
+  // Only a write finds out that a page is free again, so the worker tries while the node is full.
+  const uint64_t twentieths = out_of_pages_bytes_.Load(executor_) != 0 ? 18 : 19;
   const uint64_t limit = DataLimit(state);
-  if (limit == 0 || UsedBytesOfNode(state) + wanted_bytes_.Load(executor_) < limit / 20 * 19)
-    return false;
-  const uint64_t movable_bytes = ignores_pinned ? movable_bytes_.Load(executor_) : MovableBytes();
-  return movable_bytes > limit / kHotPartMin && FileTakesMore();
+  return limit != 0 &&
+         UsedBytesOfNode(state) + wanted_bytes_.Load(executor_) >= limit / 20 * twentieths &&
+         HasMoves(state);
 }
 
 void TierAccount::WakeWorker() {
@@ -166,7 +153,7 @@ void TierAccount::WakeWorker() {
 // The need is checked again after the flag is set, so no client's wake is lost.
 void TierAccount::Sleep(ExecutorState& state, Instant deadline) {
   executor_.CompareAndSwap(&worker_state_, kTierWorkerAwake, kTierWorkerAsleep);
-  if (!WantsMoves(state, /*ignores_pinned=*/false)) worker_queue_.Wait(deadline);
+  if (!WantsMoves(state)) worker_queue_.Wait(deadline);
   executor_.CompareAndSwap(&worker_state_, kTierWorkerAsleep, kTierWorkerAwake);
 }
 
@@ -176,39 +163,22 @@ void TierAccount::WakeWaiters(ExecutorState* const* states) {
     PostCall(executor_, index, [state = states[index]] { state->waits.WakeAll("tier"); });
 }
 
+// A cache evicts only this little, and then the cleaner tries again.
 void TierAccount::SetOutOfPages(bool is_out) {
-  is_out_of_pages_.Store(executor_, is_out ? 1 : 0);
-  const uint64_t capacity = TierCapacity(store_.file().size_bytes());
-  if (is_out) {
-    lost_capacity_bytes_.Store(executor_, SaturatingSub(capacity, ColdBytes() / 16 * 15));
-  } else if (ColdBytes() < (capacity - lost_capacity_bytes_.Load(executor_)) / 2) {
-    lost_capacity_bytes_.Store(executor_, 0);
-  }
-}
-
-uint64_t TierAccount::DataCapacity(ExecutorState& state) {
-  const uint64_t maxmemory = state.options().maxmemory;
-  const uint64_t of_file = maxmemory / 20 * 19 + TierCapacity(store_.file().size_bytes()) -
-                           lost_capacity_bytes_.Load(executor_);
-  const uint64_t resident_only_bytes = ResidentOnlyBytes();
-  // The tables of a nearly empty node tell nothing about its keys.
-  if (resident_only_bytes <= maxmemory / 8) return of_file;
-  const auto data_bytes = static_cast<double>(resident_only_bytes + MovableBytes() + ColdBytes());
-  const double of_keys = static_cast<double>(maxmemory) * kResidentOnlyTenths / 10 * data_bytes /
-                         static_cast<double>(resident_only_bytes);
-  return std::min(of_file, std::max(maxmemory, static_cast<uint64_t>(of_keys)));
+  const uint64_t step_bytes = std::max<uint64_t>(store_.file().page_bytes(), ColdBytes() / 256);
+  out_of_pages_bytes_.Store(executor_,
+                            is_out ? std::max(ColdBytes(), step_bytes + 1) - step_bytes : 0);
 }
 
 tier::TierStats TierAccount::Stats(ExecutorState& state) {
   using tier::Counter;
   tier::TierFile& file = store_.file();
-  const uint64_t maxmemory = state.options().maxmemory;
-  const uint64_t data_bytes = ResidentOnlyBytes() + MovableBytes() + ColdBytes();
+  const tier::Usage usage = UsageOf(state);
   return {.size_bytes = file.size_bytes(),
           .cold_values = file.Load(Counter::kValues),
-          .cold_bytes = ColdBytes(),
-          .movable_bytes = MovableBytes(),
-          .resident_only_bytes = ResidentOnlyBytes(),
+          .cold_bytes = usage.cold_bytes,
+          .movable_bytes = usage.movable_bytes,
+          .resident_only_bytes = usage.ResidentOnlyBytes(),
           .values_read = file.Load(Counter::kValuesRead),
           .late_reads = file.Load(Counter::kLateReads),
           .reads = file.Load(Counter::kReads),
@@ -218,9 +188,9 @@ tier::TierStats TierAccount::Stats(ExecutorState& state) {
           .written_bytes = file.Load(Counter::kWrittenBytes),
           .write_errors = file.Load(Counter::kWriteErrors),
           .room_waits = waits_.Load(executor_),
-          .fill_percent = maxmemory == 0 ? 0 : data_bytes * 100 / DataCapacity(state),
-          .is_full = IsFull(state),
-          .is_write_failing = is_write_failing_.Load(executor_) != 0};
+          .fill_percent = static_cast<uint64_t>(100 * tier::FillOf(usage)),
+          .is_full = tier::FillOf(usage) >= 1,
+          .is_write_failing = writes() == Writes::kFail};
 }
 
 }  // namespace norn

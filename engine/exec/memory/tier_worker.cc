@@ -23,10 +23,10 @@ constexpr size_t kTierBlockBytesMax = size_t{256} * 1024;
 constexpr Duration kTierIdlePeriod = Duration::Millis(100);
 constexpr Duration kTierLockPause = Duration::Micros(100);
 constexpr int kTierLockAttempts = 3;
-constexpr Duration kPinnedRecountPeriod = Duration::Seconds(1);
+constexpr Duration kPageWaitPatience = Duration::Seconds(4);
 // So many failures in a row are taken to last.
 constexpr int kLastingFailures = 3;
-constexpr Duration kAfterPageShortage = Duration::Millis(10);
+constexpr Duration kAfterPageShortage = Duration::Millis(5);
 constexpr Duration kAfterFailedWrite = Duration::Millis(200);
 
 // The node's own dataset. A partition that stays locked is skipped, because a script may hold it
@@ -78,17 +78,6 @@ class LockedDataset final : public MoverDataset {
   LockSet lock_;
   std::optional<uint32_t> entered_;
   std::optional<uint32_t> missed_;
-};
-
-class LoadedDataset final : public MoverDataset {
- public:
-  LoadedDataset(std::span<Keyspace* const> keyspaces, env::Executor& executor)
-      : MoverDataset(keyspaces), executor_(executor) {}
-
-  void GiveWay() override { executor_.Yield(); }
-
- private:
-  env::Executor& executor_;
 };
 
 }  // namespace
@@ -144,12 +133,13 @@ void TierWorker::Run() {
   env::Clock& clock = state_.env.clock();
   for (;;) {
     const int64_t debug_ms = state_.options().debug_tier_interval;
-    if (account_.WantsMoves(state_, /*ignores_pinned=*/clock.Now() >= next_recount_)) {
+    if (account_.WantsMoves(state_)) {
       const Duration pause = Step();
       account_.WakeWaiters(states_);
       if (pause > Duration()) state_.env.executor().Park(clock.Now() + pause);
       continue;
     }
+    NotePageWait(false);
     account_.WakeWaiters(states_);
     if (account_.HasWaiters()) RefreshBudget(state_);  // the waiters may know a lower limit
     account_.Sleep(state_,
@@ -164,40 +154,45 @@ Duration TierWorker::Step() {
   const bool has_moved = pass_.moved_values != moved_before;
   if (has_moved || !status.ok()) NoteOutcome(status);
   if (pass_.ended) {
-    account_.SetPinnedBytes(
-        std::max(pass_.pinned_bytes, pass_.skipped_some ? account_.PinnedBytes() : 0));
-    next_recount_ = state_.env.clock().Now() + kPinnedRecountPeriod;
     fruitless_passes_ = pass_.moved_values == 0 ? fruitless_passes_ + 1 : 0;
     // The first pass only sets marks. After a second one, all values are in constant use.
     const bool takes_used = fruitless_passes_ >= 2 && account_.HasWaiters();
     pass_ = {.takes = takes_used ? MoverPass::Takes::kMovable : MoverPass::Takes::kIdle};
   }
-  if (!status.ok()) return tier::IsNoFreePage(status) ? kAfterPageShortage : kAfterFailedWrite;
+  if (!status.ok()) return failed_writes_ == 0 ? kAfterPageShortage : kAfterFailedWrite;
   if (has_moved) return {};
   return account_.HasWaiters() && fruitless_passes_ < kLastingFailures ? kTierLockPause
                                                                        : Duration::Millis(2);
 }
 
 void TierWorker::NoteOutcome(const absl::Status& status) {
-  tier::TierFile& file = account_.store().file();
-  if (tier::IsNoFreePage(status)) {
-    // The pages that a snapshot keeps become free when it has read them.
-    const bool is_temporary = file.Load(tier::Counter::kRefBytes) >= file.size_bytes() / 16;
-    if (!is_temporary && ++page_shortages_ >= kLastingFailures) account_.SetOutOfPages(true);
-    return;
-  }
-  if (!status.ok()) {
-    if (++failed_writes_ != kLastingFailures) return;
+  using Writes = TierAccount::Writes;
+  // V11. Deleted values keep their records until they are freed.
+  const bool is_out =
+      tier::IsNoFreePage(status) && !state_.memory->HasGarbage(state_.env.executor());
+  const bool awaits_page = absl::IsAborted(status) || (tier::IsNoFreePage(status) && !is_out);
+  NotePageWait(awaits_page);
+  page_shortages_ = is_out && account_.MakesRoom(state_) ? page_shortages_ + 1 : 0;
+  if (status.ok() || page_shortages_ >= kLastingFailures) account_.SetOutOfPages(is_out);
+  if (status.ok() && std::exchange(failed_writes_, 0) >= kLastingFailures)
+    state_.log.Notice("Writes to tier-dir succeed again");
+  if (!status.ok() && !is_out && !awaits_page && ++failed_writes_ == kLastingFailures) {
     state_.log.Warning(
         "Writes to tier-dir fail: {}. Values stay in memory, and maxmemory-policy applies.",
         MessageOf(status));
-    return account_.SetWriteFailing(true);
   }
-  if (std::exchange(failed_writes_, 0) >= kLastingFailures)
-    state_.log.Notice("Writes to tier-dir succeed again");
-  page_shortages_ = 0;
-  account_.SetWriteFailing(false);
-  account_.SetOutOfPages(false);
+  account_.SetWrites(failed_writes_ >= kLastingFailures ? Writes::kFail
+                     : awaits_page                      ? Writes::kAwaitPage
+                                                        : Writes::kSucceed);
+}
+
+void TierWorker::NotePageWait(bool waits) {
+  const Instant now = state_.env.clock().Now();
+  page_wait_began_ = waits ? std::min(page_wait_began_, now) : Instant::Never();
+  const bool blocks = waits && now - page_wait_began_ >= kPageWaitPatience;
+  if (blocks == std::exchange(blocks_writers_, blocks)) return;
+  state_.memory->buffers().blocked_writers.Add(state_.env.executor(), blocks ? 1 : -1);
+  if (blocks) ReportShortage(state_);
 }
 
 absl::Status TierWorker::MoveSome(MoverDataset* staged, MoverPass& pass) {
@@ -213,6 +208,7 @@ absl::Status TierWorker::MoveSome(MoverDataset* staged, MoverPass& pass) {
       {kTierBlockBytesMax, account_.store().file().page_bytes(),
        limit == 0 ? kTierBlockBytesMax : std::max<uint64_t>(limit / 64, tier::kSectorBytes)});
   absl::Status status = mover_.MoveSome(datasets, pass, block_bytes);
+  if (mover_.has_pinned_page()) account_.ReportPinnedPage();
   is_moving_ = false;
   mover_queue_.WakeAll();
   state_.env.executor().Yield();
@@ -223,31 +219,6 @@ void TierWorker::MoveAll() {
   OnExecutorFiber(state_.env.executor(), state_.index, [this] {
     MoverPass pass{.takes = MoverPass::Takes::kAll};
     while (!pass.ended && MoveSome(nullptr, pass).ok()) {
-    }
-  });
-}
-
-void TierWorker::MoveStaged(std::span<Keyspace* const> keyspaces, MoverPass& pass,
-                            uint64_t bytes_max) {
-  const auto needs_moves = [&] {
-    uint64_t used_bytes = 0;
-    uint64_t movable_bytes = 0;
-    for (const Keyspace* const keyspace : keyspaces) {
-      used_bytes += keyspace->UsedBytes();
-      movable_bytes += keyspace->Cold().movable_bytes;
-    }
-    // After a whole pass, pinned_bytes is what the next one would search in vain.
-    return used_bytes > bytes_max &&
-           movable_bytes > (pass.ended ? pass.pinned_bytes : 0) + bytes_max / 16;
-  };
-  if (!is_open_ || !needs_moves()) return;
-  env::Executor& executor = state_.env.executor();
-  OnExecutorFiber(executor, state_.index, [&] {
-    LoadedDataset staged(keyspaces, executor);
-    for (int failures = 0; failures < kLastingFailures && needs_moves();) {
-      if (pass.ended) pass = {.takes = pass.takes};
-      const bool has_failed = !MoveSome(&staged, pass).ok();
-      if (has_failed || (pass.ended && pass.moved_values == 0)) ++failures;
     }
   });
 }

@@ -3,9 +3,7 @@
 // full. It runs the node's one ColdMover, on the executor that the TierAccount names.
 
 #include <cstdint>
-#include <span>
 
-#include "absl/functional/function_ref.h"
 #include "absl/status/status.h"
 #include "engine/exec/memory/tier_account.h"
 #include "engine/exec/partition/executor_state.h"
@@ -27,20 +25,19 @@ class TierWorker {
   // Makes every value cold that is not locked, for debug-tier-interval. Requires no lock.
   void MoveAll();
 
-  // Moves values of a dataset that is being loaded, until its memory is below `bytes_max` or no
-  // value that the pass takes can leave. `pass` is the dataset's own, and begins again when it has
-  // ended. No other fiber may use the keyspaces meanwhile.
-  // Does nothing before Open, as in a tool that only checks a file.
-  void MoveStaged(std::span<Keyspace* const> keyspaces, MoverPass& pass, uint64_t bytes_max);
+  bool is_open() const { return is_open_; }
+  // Runs ColdMover::MoveSome when no other fiber does. The pass is over `staged`, or over the node's
+  // own dataset if that is null. Requires is_open() and the worker's executor. Parks.
+  absl::Status MoveSome(MoverDataset* staged, MoverPass& pass);
 
  private:
   void Run();
   // Writes one block of the node's own dataset, and returns how long to pause.
   Duration Step();
-  // Runs ColdMover::MoveSome when no other fiber does. `staged` may be null.
-  absl::Status MoveSome(MoverDataset* staged, MoverPass& pass);
   // Tells the account and the log how a write has ended.
   void NoteOutcome(const absl::Status& status);
+  // Has a snapshot's stalled reader disconnected while writers have long waited for its pages.
+  void NotePageWait(bool waits);
 
   ExecutorState* const* const states_;
   TierAccount& account_;
@@ -50,10 +47,11 @@ class TierWorker {
   bool is_moving_ = false;
   WaitQueue mover_queue_;
   MoverPass pass_;
-  int fruitless_passes_ = 0;                // in a row
-  int failed_writes_ = 0;                   // in a row
-  int page_shortages_ = 0;                  // in a row
-  Instant next_recount_ = Instant::Past();  // of pinned values
+  int fruitless_passes_ = 0;  // in a row
+  int failed_writes_ = 0;     // in a row
+  int page_shortages_ = 0;    // in a row
+  Instant page_wait_began_ = Instant::Never();
+  bool blocks_writers_ = false;
 };
 
 }  // namespace norn

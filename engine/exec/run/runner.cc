@@ -14,6 +14,7 @@
 #include "engine/command/latency_bucket.h"
 #include "engine/command/migration_control.h"
 #include "engine/exec/admit/access_gate.h"
+#include "engine/exec/admit/cold_gate.h"
 #include "engine/exec/admit/command_service.h"
 #include "engine/exec/admit/gates.h"
 #include "engine/exec/admit/redirect.h"
@@ -104,7 +105,7 @@ void CountWrite(ExecutorState& state, std::span<const uint32_t> partitions, Scri
       !ServesAtAGlance(command, state_, instant()) ||
       (command.spec->Has(kWrite) && !session.from_primary && !ConditionFor(session).usual());
   if (__builtin_expect(asked_again, 0) && RefusesLate(command, session, reply)) return;
-  if (!session.executing && !HasMemory(command, reply)) return;  // EXEC checks its whole queue
+  if (!session.executing && !HasMemory(command, session.db, reply)) return;  // EXEC has checked
   const bool writes = command.spec->Has(kWrite);
   const bool has_budget = writes && state_.budget.on() && command.spec->key_spec_count != 0;
   if (has_budget && HasIndexes(state_) && RunsWithRoomForIndexes(command, session, reply)) return;
@@ -578,15 +579,16 @@ void Runner::Fail(const CommandSpec& spec, std::string_view text, ReplyWriter& r
   CountErrors(reply);
 }
 
-bool Runner::HasMemory(const CommandRef& command, ReplyWriter& reply) {
+bool Runner::HasMemory(const CommandRef& command, DbIndex db, ReplyWriter& reply) {
   if (state_.options().maxmemory == 0) return true;
   if (FitsMemory(*command.spec, HeldBy(command))) return true;
+  if (!command.spec->Has(kDenyOom) && !KeepsHashInMemory(command, db, state_)) return true;
   Refuse(command.spec, OutOfMemoryText(state_), reply);
   return false;
 }
 
 bool Runner::FitsMemory(const CommandSpec& spec, std::span<const uint32_t> partitions) {
-  const bool grows = spec.Has(kDenyOom);
+  const bool grows = MayGrowData(spec, state_);
   if (!grows && !spec.Has(kWrite) && HasRoomToSpare(state_)) return true;
   // One partition is enough to find out whether the node is above its limit.
   if (!grows && partitions.size() > 1) partitions = partitions.first(1);

@@ -259,7 +259,7 @@ class Runner final : private ReplyPace, public EvictionHost {
   // Returns true, with the error replied, if LateRefusal or a replica's memory refuses the command.
   bool RefusesLate(const CommandRef& command, Session& session, ReplyWriter& reply);
   // Returns false, with the error replied, if memory is full and nothing can be evicted.
-  bool HasMemory(const CommandRef& command, ReplyWriter& reply);
+  bool HasMemory(const CommandRef& command, DbIndex db, ReplyWriter& reply);
   void Handle(CommandContext& context, const CommandRef& command);
   // ---- commands that need much memory at once (runner_growth.cc) ----
   // Makes room for the command, and tells whether that has succeeded. May yield.

@@ -5,6 +5,8 @@
 #include <utility>
 
 #include "engine/base/plant.h"
+#include "engine/base/varint.h"
+#include "engine/families/json/document_image.h"
 #include "engine/families/json/document_type.h"
 #include "engine/families/json/printer.h"
 
@@ -23,6 +25,24 @@ std::unique_ptr<Document> Document::Of(std::string_view text, size_t depth_max, 
   document->keys_kept_ = static_cast<uint32_t>(document->keys_.size());
   return document;
 }
+
+std::unique_ptr<NamedObject> Document::OfImage(std::string_view image) {
+  auto document = std::make_unique<Document>();
+  const char* at = image.data();
+  document->keys_kept_ = static_cast<uint32_t>(TakeVarint(at));
+  FreePiece(document->heap_, document->root_);
+  document->root_ = ReadImage({at, image.data() + image.size()}, document->heap_, &document->keys_);
+  return document;
+}
+
+// DropUnusedKeys needs keys_kept_, or the unused keys of a document that often becomes cold would stay for ever.
+void Document::AppendImage(ByteBuffer& out) const {
+  char kept[kVarintBytesMax];
+  out.Append(std::string_view(kept, PutVarint(keys_kept_, kept)));
+  json::AppendImage(root_, keys_, out);
+}
+
+size_t Document::EncodedBytesMax() const { return kVarintBytesMax + ImageBytesMax(heap_, keys_); }
 
 Document::~Document() { FreeSome(SIZE_MAX); }
 

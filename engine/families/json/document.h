@@ -45,6 +45,8 @@ class Document final : public NamedObject {
   // Made of `text`; null where the result is not kOk.
   static std::unique_ptr<Document> Of(std::string_view text, size_t depth_max, ParseResult* result,
                                       const WorkPace& pace = {});
+  // Requires the bytes of AppendImage.
+  static std::unique_ptr<NamedObject> OfImage(std::string_view image);
   Document(const Document&) = delete;
   Document& operator=(const Document&) = delete;
   ~Document() override;
@@ -83,6 +85,8 @@ class Document final : public NamedObject {
   // ---- NamedObject ----
   const NamedType& type() const override;
   void Save(ValueWriter& out) const override;
+  void AppendImage(ByteBuffer& out) const override;
+  size_t EncodedBytesMax() const override;
   void MixInto(DatasetDigest& digest) const override;
   void EmitRebuild(std::string_view key, EmitCommand emit) const override;
   size_t UsedBytes() const override {

@@ -235,7 +235,7 @@ class Sequences {
 }  // namespace
 
 const NamedType kDocumentType = {"ReJSON-RL", kTextVersion, Load, ReadsOtherVersion,
-                                 /*may_be_cold=*/true};
+                                 Document::OfImage};
 
 void SaveDocument(const Document& document, ValueWriter& out) {
   constexpr size_t kPartBytes = 16 * 1024;

@@ -32,6 +32,7 @@ class ListObject final : public Object {
   explicit ListObject(Quicklist&& other) : list(std::move(other)) {}
 
   size_t UsedBytes() const override { return sizeof(Object) + list.UsedBytes(); }
+  size_t EncodedBytesMax() const override { return UsedBytes() + list.SavedBytes(); }
   std::unique_ptr<Object> Copy() const override { return std::make_unique<ListObject>(list); }
   size_t FreeEffort() const override { return list.node_count(); }
   bool FreeSome(size_t effort) override { return list.FreeSome(effort); }

@@ -105,6 +105,7 @@ class StreamObject final : public Object {
   explicit StreamObject(const Stream& other) : stream(other) {}
 
   size_t UsedBytes() const override { return sizeof(Object) + stream.UsedBytes(); }
+  size_t EncodedBytesMax() const override { return UsedBytes() + stream.log().SavedBytes(); }
   std::unique_ptr<Object> Copy() const override { return std::make_unique<StreamObject>(stream); }
   size_t FreeEffort() const override { return stream.FreeEffort(); }
   bool FreeSome(size_t effort) override { return stream.FreeSome(effort); }

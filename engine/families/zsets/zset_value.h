@@ -35,6 +35,8 @@ class SortedObject final : public Object {
   explicit SortedObject(SortedMembers&& other) : members(std::move(other)) {}
 
   size_t UsedBytes() const override { return sizeof(Object) + members.UsedBytes(); }
+  // A payload has up to five bytes for a name's length, and eight for a score.
+  size_t EncodedBytesMax() const override { return members.member_bytes() + 13 * members.size(); }
   std::unique_ptr<Object> Copy() const override { return std::make_unique<SortedObject>(members); }
   size_t FreeEffort() const override { return members.size(); }
   bool FreeSome(size_t effort) override { return members.FreeSome(effort); }

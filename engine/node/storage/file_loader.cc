@@ -76,6 +76,7 @@ class FileLoader::LogTarget : public persist::AofLoadTarget {
   void SetWriter(persist::AofWriter writer) override { dataset_.SetLogWriter(writer); }
   void Progress(uint64_t done_bytes, uint64_t total_bytes) override {
     loader_.Progress(done_bytes, total_bytes);
+    dataset_.NoteProgress(done_bytes, total_bytes);
   }
 
  private:
@@ -119,7 +120,10 @@ absl::StatusOr<std::optional<persist::RdbInfo>> FileLoader::LoadSnapshot(StagedD
   auto size = (*file)->Size();
   if (!size.ok()) return size.status();
   persist::FileSource source(**file);
-  CountingSource counting(source, [&](uint64_t done) { Progress(done, *size); });
+  CountingSource counting(source, [&](uint64_t done) {
+    Progress(done, *size);
+    dataset.NoteProgress(done, *size);
+  });
   auto loaded = dataset.ReadSnapshot(
       counting, ReadOptionsOf(options(), path),
       {.now_ms = context_.env().clock().Wall().unix_ms(),

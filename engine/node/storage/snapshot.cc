@@ -11,11 +11,13 @@
 #include "engine/base/work.h"
 #include "engine/exec/admit/routing.h"
 #include "engine/exec/memory/memory_budget.h"
+#include "engine/exec/memory/tier_account.h"
 #include "engine/exec/partition/lock_set.h"
 #include "engine/exec/partition/script_home.h"
 #include "engine/families/hashes/field_expiry.h"
 #include "engine/fiber/spawn.h"
 #include "engine/keyspace/compressed_copy.h"
+#include "engine/node/storage/cold_read_turns.h"
 #include "engine/node/storage/index_records.h"
 #include "engine/node/storage/staged_dataset.h"
 #include "engine/node/writes/event_barrier.h"
@@ -46,6 +48,18 @@ constexpr Duration kCommandTime =
 
 }  // namespace
 
+// Cold values that were shown, and are not read yet.
+struct SnapshotWriter::NotedValues {
+  explicit NotedValues(ColdStore* store) : batch(store) {}
+  void TakeFrom(NotedValues& other) {
+    batch.TakeFrom(other.batch);
+    counted_bytes += std::exchange(other.counted_bytes, 0);
+  }
+
+  ColdBatch batch;
+  uint64_t counted_bytes = 0;  // S5
+};
+
 // One shard's part. Touched under the shard's token.
 struct SnapshotWriter::Part {
   Part(const SnapshotRequest& request, ColdStore* store)
@@ -56,7 +70,7 @@ struct SnapshotWriter::Part {
 
   void Add(DbIndex db, const Entry& entry, HeldValues& values, persist::RdbEncoder& encoder) {
     if (!has_keys) return;
-    if (entry.IsCold()) return cold.Add(db, entry);
+    if (entry.IsCold()) return cold.batch.Add(db, entry);
     if (HeldValues::IsLarge(entry)) {
       held_bytes.push_back(0);
       return held.push_back(values.Hold(entry, EncoderOf(db)));
@@ -84,7 +98,7 @@ struct SnapshotWriter::Part {
 
   // Cold values wait until there are enough to find neighbours in the file, or S5 counts them.
   bool HasColdBatch() const {
-    return !cold.empty() && (is_walked || cold.IsFull() || cold_counted_bytes != 0);
+    return !cold.batch.empty() && (is_walked || cold.batch.IsFull() || cold.counted_bytes != 0);
   }
   bool HasUnencoded() const { return !held.empty() || !deferred.empty() || HasColdBatch(); }
 
@@ -120,7 +134,7 @@ struct SnapshotWriter::Part {
     if (entry.IsCold() && has_keys) {
       cold_uncounted_bytes += 2 * sizeof(ColdValue);  // a vector grows by doubling
       if (cold_uncounted_bytes < kCountedAtOnceBytes) return 0;
-      cold_counted_bytes += cold_uncounted_bytes;
+      cold.counted_bytes += cold_uncounted_bytes;
       return std::exchange(cold_uncounted_bytes, 0);
     }
     if (deferred.size() > deferred_before)
@@ -181,8 +195,7 @@ struct SnapshotWriter::Part {
   std::deque<uint64_t> held_bytes;              // S5: of each of those
   uint64_t counted_bytes = 0;                   // S5: of the buffer
   uint64_t uncounted_bytes = 0;
-  ColdBatch cold;                   // shown, and not read yet
-  uint64_t cold_counted_bytes = 0;  // S5
+  NotedValues cold;
   uint64_t cold_uncounted_bytes = 0;
   bool is_walked = false;  // every entry was shown
   bool walking = false;    // the walker shows entries, not a command
@@ -198,7 +211,9 @@ struct SnapshotWriter::Walker {
   uint64_t unwritten_bytes = 0;
   env::FiberId fiber;
   bool stop = false;
-  bool in_value = false;  // S4: it hands on nothing else
+  bool in_value = false;          // S4: it hands on nothing else
+  bool reads_pinned = false;      // S8
+  uint64_t pin_reports_seen = 0;  // of TierAccount::PinReports
   uint64_t commands_seen = 0;
   uint64_t shown_seen = 0;  // of the shard that it is at
   Instant looked;           // at those two
@@ -216,6 +231,7 @@ struct SnapshotWriter::Run {
   // By executor, not by shard: each has a compression table, which the memory budget does not count.
   std::deque<persist::RdbEncoder> encoders;
   BufferKind kind = BufferKind::kSavedSnapshot;
+  ColdReadTurns cold_reads;
   // ---- executor 0 only ----
   struct Handed {
     uint32_t executor;
@@ -226,6 +242,15 @@ struct SnapshotWriter::Run {
     uint64_t counted_bytes = 0;  // S5
   };
   persist::RemoteSink* remote_sink = nullptr;
+  uint64_t stored_bytes = 0;  // of the data, at the cut
+  uint64_t plain_bytes = 0;   // PlainDataBytesOf, at the cut
+  // The keys so far predict the length, because a JSON document's text can be several times its memory.
+  uint64_t ExpansionBytes() const {
+    const bool predicts = progress.keys_done > progress.keys_total / 16;
+    const uint64_t bytes =
+        predicts ? progress.bytes_written / progress.keys_done * progress.keys_total : 0;
+    return SaturatingSub(std::max(bytes, plain_bytes), stored_bytes);
+  }
   // Requires the walker's executor.
   static void Post(const std::shared_ptr<Run>& run, ExecutorState& state, Handed handed) {
     run->walkers[state.index].unwritten_bytes += handed.bytes.size();
@@ -262,6 +287,14 @@ SnapshotWriter::~SnapshotWriter() = default;
 SnapshotProgress SnapshotWriter::progress() const {
   return run_ == nullptr ? SnapshotProgress() : run_->progress;
 }
+
+uint64_t SnapshotWriter::StoredBytes() const {
+  ExecutorState& state = *states_[0];
+  return state.memory->NodeBytes(state.env.executor()) +
+         (state.tier == nullptr ? 0 : state.tier->ColdBytes());
+}
+
+uint64_t SnapshotWriter::EstimateBytes() const { return StoredBytes() + expansion_bytes_; }
 
 uint64_t SnapshotWriter::BufferedBytesAtRest() const {
   if (run_ == nullptr) return 0;
@@ -354,6 +387,9 @@ absl::Status SnapshotWriter::BeginParts(const std::shared_ptr<Run>& run,
     }
   }
   if (request.content == CopyContent::kAll) Describe(*run, head);
+  run->stored_bytes = StoredBytes();
+  run->plain_bytes = PlainDataBytesOf(*states_[0]);
+  expansion_bytes_ = run->ExpansionBytes();
   for (uint32_t i = 0; i < shards_; ++i) {
     Keyspace* const keyspace = states_[0]->keyspaces[i];
     keyspace->BeginSnapshot(
@@ -465,6 +501,7 @@ absl::Status SnapshotWriter::WriteParts(Run& run, const SnapshotRequest& request
     }
     CountBuffer(*states_[0], run.kind, -static_cast<int64_t>(handed->counted_bytes));
     run.progress.keys_done += handed->keys;
+    expansion_bytes_ = run.ExpansionBytes();
     walking -= handed->last ? 1 : 0;
     Credit(handed->executor, handed->bytes.size());
   }
@@ -518,13 +555,19 @@ void SnapshotWriter::Hand(const std::shared_ptr<Run>& run, Part& part, ExecutorS
   Run::Post(run, state, std::move(handed));
 }
 
+// S5, S8: tells whether writes wait for the walker, or soon will.
+bool SnapshotWriter::IsAwaited(const Walker& walker, ExecutorState& state) {
+  return state.budget.snapshot_is_behind || walker.reads_pinned ||
+         (state.tier != nullptr && state.tier->PinReports() != walker.pin_reports_seen);
+}
+
 // Meanwhile what writes show is handed on. Ends early when the commands have gone: nobody is left to rest for.
 void SnapshotWriter::Rest(const std::shared_ptr<Run>& run, ExecutorState& state, Instant until) {
   Walker& walker = run->walkers[state.index];
   env::Executor& executor = state.env.executor();
   Instant turn = state.env.clock().Now();
   uint64_t commands = state.stats.commands_processed;
-  for (Instant now = turn; now < until && !walker.stop && !state.budget.snapshot_is_behind;
+  for (Instant now = turn; now < until && !walker.stop && !IsAwaited(walker, state);
        now = state.env.clock().Now()) {
     if (now - turn >= kRestTurn) {
       const uint64_t came = state.stats.commands_processed - commands;
@@ -596,8 +639,8 @@ void SnapshotWriter::GiveWay(const std::shared_ptr<Run>& run, ExecutorState& sta
                              uint64_t by_writes) {
   const Instant now = state.env.clock().Now();
   const Instant until = RestAfter(run->walkers[state.index], state, now - begin, by_writes, now);
-  until > now && !state.budget.snapshot_is_behind ? Rest(run, state, until)
-                                                  : state.env.executor().Yield();
+  until > now && !IsAwaited(run->walkers[state.index], state) ? Rest(run, state, until)
+                                                              : state.env.executor().Yield();
 }
 
 // Hands on the first held value of the shard that it is at. Holds `token` before and after, and gives it back in between.
@@ -632,20 +675,18 @@ void SnapshotWriter::WalkHeld(const std::shared_ptr<Run>& run, ExecutorState& st
   part.held_bytes.pop_front();
 }
 
-// Reads and hands on the cold values that the walker's shard has shown. Releases `token` first.
+// Reads the values and hands them on. Requires no token.
 void SnapshotWriter::WalkCold(const std::shared_ptr<Run>& run, ExecutorState& state,
-                              LockSet& token) {
+                              NotedValues noted) {
   Walker& walker = run->walkers[state.index];
-  const uint32_t shard = walker.left.back();
-  Part& part = *run->parts[shard];
-  ColdBatch batch = std::exchange(part.cold, ColdBatch(state.keyspaces[shard]->cold_store()));
-  const uint64_t counted_bytes = std::exchange(part.cold_counted_bytes, 0);
-  token.Release();
   Part& own = *run->cold_parts[state.index];
   env::Clock& clock = state.env.clock();
+  const uint64_t reading_bytes = noted.batch.ReadingBytes();
+  run->cold_reads.Begin(state, reading_bytes);
   Instant begin = clock.Now();
-  batch.ReadEntries(tier::Reading::kParks, [&](DbIndex db, const Entry& entry) {
+  noted.batch.ReadEntries(tier::Reading::kParks, [&](DbIndex db, const Entry& entry) {
     if (walker.stop) return;
+    if (HeldValues::IsLarge(entry)) return WalkLargeCold(run, state, db, entry);
     own.Encode(db, entry, run->encoders[state.index]);
     if (!own.HasPiece()) return;
     Hand(run, own, state, false);
@@ -653,8 +694,45 @@ void SnapshotWriter::WalkCold(const std::shared_ptr<Run>& run, ExecutorState& st
     AwaitCredit(walker, state);
     begin = clock.Now();
   });
-  own.counted_bytes = counted_bytes;
+  run->cold_reads.End(state, reading_bytes);
+  own.counted_bytes = noted.counted_bytes;
   Hand(run, own, state, false);
+}
+
+// S4: hands on a value that was read, in pieces. Its encoding can be far longer than its record.
+void SnapshotWriter::WalkLargeCold(const std::shared_ptr<Run>& run, ExecutorState& state,
+                                   DbIndex db, const Entry& entry) {
+  Walker& walker = run->walkers[state.index];
+  ByteBuffer piece;
+  Instant begin = state.env.clock().Now();
+  const auto hand_piece = [&](bool continues) {
+    Run::Post(
+        run, state,
+        {state.index, std::exchange(piece, ByteBuffer()), continues ? 0U : 1U, false, continues});
+    walker.in_value = continues;
+    GiveWay(run, state, begin, 0);
+    AwaitCredit(walker, state);
+    begin = state.env.clock().Now();
+  };
+  run->cold_parts[state.index]->EncoderOf(db)(entry, piece, [&] { hand_piece(true); });
+  hand_piece(false);
+}
+
+// S8. A shard that is locked is left to the next report. Requires no token.
+void SnapshotWriter::WalkPinned(const std::shared_ptr<Run>& run, ExecutorState& state) {
+  Walker& walker = run->walkers[state.index];
+  const uint64_t reports = state.tier->PinReports();
+  if (reports == std::exchange(walker.pin_reports_seen, reports)) return;
+  NotedValues noted(&state.tier->store());
+  for (const uint32_t shard : walker.left) {
+    LockSet token(state.env.executor(), state.partitions);
+    token.KeepCopies();
+    if (token.TryTake(shard)) noted.TakeFrom(run->parts[shard]->cold);
+  }
+  if (noted.batch.empty()) return;
+  walker.reads_pinned = true;
+  WalkCold(run, state, std::move(noted));
+  walker.reads_pinned = false;
 }
 
 // True: the shard that it is at is done.
@@ -663,6 +741,7 @@ bool SnapshotWriter::WalkSome(const std::shared_ptr<Run>& run, ExecutorState& st
   env::Clock& clock = state.env.clock();
   AwaitCredit(walker, state);
   if (HandShown(run, state)) AwaitCredit(walker, state);
+  if (state.tier != nullptr && !walker.stop) WalkPinned(run, state);
   const uint32_t shard = walker.left.back();
   Part& part = *run->parts[shard];
   LockSet token(state.env.executor(), state.partitions);
@@ -675,7 +754,10 @@ bool SnapshotWriter::WalkSome(const std::shared_ptr<Run>& run, ExecutorState& st
     return false;
   }
   if (part.HasColdBatch() && !walker.stop) {
-    WalkCold(run, state, token);
+    NotedValues noted(&state.tier->store());
+    noted.TakeFrom(part.cold);
+    token.Release();
+    WalkCold(run, state, std::move(noted));
     return false;
   }
   // Writes fall on all shards alike; those that were walked through show no more.
@@ -690,7 +772,7 @@ bool SnapshotWriter::WalkSome(const std::shared_ptr<Run>& run, ExecutorState& st
   if (done) {
     keyspace.EndSnapshot();
     for (const std::shared_ptr<HeldValue>& value : part.held) value->Abandon();
-    part.cold = ColdBatch(nullptr);
+    part.cold = NotedValues(nullptr);
   }
   if (done || part.HasPiece()) Hand(run, *run->parts[shard], state, done);
   if (done) return true;

@@ -19,6 +19,8 @@
 //   S5  What commands show counts in the memory budget until it is written. While that is much, walkers hand it on before they show
 //       more, and writes wait for the sink. A persist::RemoteSink that makes no progress is dropped.
 //   S6  A cold value is noted when it is shown, and the walker reads such values in batches, without the token.
+//   S7  Walkers read cold values at the same time only while the process has room for that. One of them always proceeds.
+//   S8  When noted values keep the tier from freeing a page, walkers read those of all their shards first, and do not rest.
 
 #include <cstdint>
 #include <functional>
@@ -100,15 +102,20 @@ class SnapshotWriter {
   void AskCancelled();
 
   SnapshotProgress progress() const;
+  // Returns about how long a snapshot of the present data would be without rdbcompression. Compressed and cold values count as they did
+  // in the latest snapshot.
+  uint64_t EstimateBytes() const;
   // Returns the encoded bytes that wait for the sink. For a look from outside, while no executor runs.
   uint64_t BufferedBytesAtRest() const;
 
  private:
+  struct NotedValues;
   struct Part;
   struct Walker;
   struct Run;
 
   absl::Status WriteParts(Run& run, const SnapshotRequest& request, persist::ByteSink& sink);
+  uint64_t StoredBytes() const;
   void ListHeld(std::vector<HeldBuffer>* held);
   void BeginWalkers();
   void StopWalkers();
@@ -121,7 +128,11 @@ class SnapshotWriter {
   static void Walk(const std::shared_ptr<Run>& run, ExecutorState& state);
   static bool WalkSome(const std::shared_ptr<Run>& run, ExecutorState& state);
   static void WalkHeld(const std::shared_ptr<Run>& run, ExecutorState& state, LockSet& token);
-  static void WalkCold(const std::shared_ptr<Run>& run, ExecutorState& state, LockSet& token);
+  static void WalkCold(const std::shared_ptr<Run>& run, ExecutorState& state, NotedValues noted);
+  static void WalkLargeCold(const std::shared_ptr<Run>& run, ExecutorState& state, DbIndex db,
+                            const Entry& entry);
+  static void WalkPinned(const std::shared_ptr<Run>& run, ExecutorState& state);
+  static bool IsAwaited(const Walker& walker, ExecutorState& state);
   static bool HandShown(const std::shared_ptr<Run>& run, ExecutorState& state);
   static void AwaitCredit(Walker& walker, ExecutorState& state);
   static void GiveWay(const std::shared_ptr<Run>& run, ExecutorState& state, Instant begin,
@@ -137,6 +148,7 @@ class SnapshotWriter {
   WaitQueue turn_;
   CutGate* gate_ = nullptr;
   uint64_t runs_ = 0;
+  uint64_t expansion_bytes_ = 0;  // by which the latest snapshot was longer than its data
   std::shared_ptr<Run> run_;
 };
 

@@ -14,7 +14,7 @@
 #include "engine/exec/group/command_group.h"
 #include "engine/exec/memory/memory_budget.h"
 #include "engine/exec/memory/room.h"
-#include "engine/exec/memory/tier_worker.h"
+#include "engine/exec/memory/tier_account.h"
 #include "engine/exec/partition/lock_set.h"
 #include "engine/exec/partition/script_home.h"
 #include "engine/families/bloom/bloom_value.h"
@@ -71,6 +71,14 @@ class YieldingSource : public persist::ByteSource {
   env::Executor& executor_;
   const Check check_;
 };
+
+uint64_t PlainBytesOf(std::span<Keyspace* const> keyspaces) {
+  uint64_t bytes = 0;
+  for (const Keyspace* const keyspace : keyspaces)
+    bytes +=
+        keyspace->UsedBytes() + keyspace->Compressed().SavedBytes() + keyspace->Cold().cold_bytes;
+  return bytes;
+}
 
 enum class Strings : uint8_t { kPlain, kAll };
 
@@ -156,6 +164,7 @@ StagedDataset::StagedDataset(ExecutorState* const* states, Takes takes) : states
     keyspaces_.back()->set_compression(node.keyspaces[i]->compression());
     pointers_.push_back(keyspaces_.back().get());
   }
+  if (node.tier != nullptr) mover_.emplace(node, pointers_);
   state_ = std::make_unique<ExecutorState>(node.env, node.node, 0, node.config, nullptr,
                                            pointers_.data(), node.key_map);
   state_->config.options.maxmemory = 0;  // what was there once fits, or the next write will evict
@@ -189,6 +198,8 @@ absl::StatusOr<StagedDataset::Loaded> StagedDataset::ReadSnapshot(
     if (states_[0]->tier != nullptr) {
       loader.Settle();
       MoveToTier();
+      if (const std::optional<uint64_t> data_bytes = loader.info().data_bytes)
+        NoteProgress(PlainBytesOf(pointers_), *data_bytes);
     }
     if (watches_maxmemory && allocator->ResidentBytes() > maxmemory) {
       watches_maxmemory = false;
@@ -233,21 +244,13 @@ absl::StatusOr<StagedDataset::Loaded> StagedDataset::ReadSnapshot(
 
 void StagedDataset::MoveToTier() {
   const uint64_t maxmemory = states_[0]->options().maxmemory;
-  if (states_[0]->tier == nullptr || maxmemory == 0) return;
-  const uint64_t bytes_max = std::min(maxmemory / 10 * 9, tier_from_bytes_);
-  TierWorker& worker = *states_[0]->tier_worker;
-  if (compresses()) {
-    uint64_t compressed_bytes = 0;
-    for (const Keyspace* const keyspace : pointers_)
-      compressed_bytes += keyspace->Compressed().stored_bytes;
-    // The pass counts compressed strings as pinned, so its count must follow them once it has ended.
-    const uint64_t before = std::exchange(compressed_bytes_, compressed_bytes);
-    uint64_t& pinned_bytes = uncompressed_pass_.pinned_bytes;
-    if (uncompressed_pass_.ended)
-      pinned_bytes = SaturatingSub(pinned_bytes + compressed_bytes, before);
-    worker.MoveStaged(pointers_, uncompressed_pass_, bytes_max);
-  }
-  worker.MoveStaged(pointers_, movable_pass_, bytes_max);
+  if (mover_ && maxmemory != 0) mover_->MoveDownTo(std::min(maxmemory / 20 * 19, tier_from_bytes_));
+}
+
+void StagedDataset::NoteProgress(uint64_t done_bytes, uint64_t total_bytes) {
+  if (done_bytes == 0) return;
+  loaded_part_ =
+      static_cast<double>(done_bytes) / static_cast<double>(std::max(done_bytes, total_bytes));
 }
 
 absl::Status StagedDataset::MakeRoom(uint64_t more_bytes) {
@@ -300,13 +303,12 @@ absl::Status StagedDataset::CheckMemory(uint64_t more_bytes) {
     if (fits()) return absl::OkStatus();
   }
   return absl::ResourceExhaustedError(fmt::format(
-      "the data does not fit this node's memory limit of {} bytes. No file was changed: "
-      "raise the limit{}",
-      limit,
-      states_[0]->tier != nullptr ? " or tier-size"
+      "the data does not fit this node's memory limit of {} bytes. No file was changed: {}", limit,
+      mover_ ? mover_->Advice(loaded_part_)
       : compresses()
-          ? ", or set tier-dir if the data was written with it"
-          : ", or set value-compression yes or tier-dir if the data was written with it"));
+          ? "raise the limit, or set tier-dir if the data was written with it"
+          : "raise the limit, or set value-compression yes or tier-dir if the data was written "
+            "with it"));
 }
 
 void StagedDataset::Compact() {
@@ -585,11 +587,15 @@ uint64_t ColdBytesOf(const ExecutorState& state) {
   return bytes;
 }
 
+uint64_t PlainDataBytesOf(const ExecutorState& state) {
+  return state.indexes->UsedBytes() + PlainBytesOf({state.keyspaces, state.shard_count});
+}
+
 absl::Status CheckRoomForSecondDataset(ExecutorState* const* states) {
   ExecutorState& state = *states[0];
-  if (state.tier != nullptr &&
-      state.tier->Stats(state).cold_bytes >
-          TierCapacity(static_cast<uint64_t>(state.options().tier_size)) / 2)
+  if (state.tier != nullptr && state.tier->HasColdValues() &&
+      state.tier->UsageOf(state).AllRecordBytes() >
+          tier::RecordBytesMax(state.tier->store().file().size_bytes()) / 2)
     return absl::ResourceExhaustedError("a second copy of the data does not fit tier-size");
   if (!state.budget.on()) return absl::OkStatus();
   const uint64_t bytes = state.memory->NodeBytes(state.env.executor());

@@ -17,7 +17,7 @@
 #include "engine/command/table.h"
 #include "engine/exec/partition/executor_state.h"
 #include "engine/exec/run/runner.h"
-#include "engine/keyspace/cold_mover.h"
+#include "engine/node/storage/load_mover.h"
 #include "engine/persist/aof/aof_writer.h"
 #include "engine/persist/byte_sink.h"
 #include "engine/persist/byte_source.h"
@@ -56,6 +56,8 @@ class StagedDataset {
   // The same for a replication stream, whose commands that change no data are skipped. MULTI and EXEC are among them, so the caller
   // must end between transactions.
   absl::Status ApplyFromStream(std::span<const std::string_view> words);
+  // Tells how much of its files the load has read, so that an error can say what all of it needs.
+  void NoteProgress(uint64_t done_bytes, uint64_t total_bytes);
   // Tells who has written the next commands of a log. Until the first call that is norn.
   void SetLogWriter(persist::AofWriter writer);
 
@@ -90,10 +92,8 @@ class StagedDataset {
   ExecutorState* const* states_;
   std::vector<std::unique_ptr<Keyspace>> keyspaces_;
   std::vector<Keyspace*> pointers_;
-  // A compressed string takes its whole length in the file, so it leaves only if the other values do not free enough.
-  MoverPass uncompressed_pass_{.takes = MoverPass::Takes::kUncompressed};
-  MoverPass movable_pass_{.takes = MoverPass::Takes::kMovable};
-  uint64_t compressed_bytes_ = 0;          // of strings, at the last MoveToTier
+  std::optional<LoadMover> mover_;         // of a node with tier-dir
+  double loaded_part_ = 1;                 // 1 also if that is not known
   uint64_t tier_from_bytes_ = UINT64_MAX;  // MoveToTier's threshold, which MakeRoom lowers
   // An executor's state of its own, so that commands run on these keyspaces and count nowhere.
   std::unique_ptr<ExecutorState> state_;
@@ -124,6 +124,8 @@ uint64_t DataBytesOf(const ExecutorState& state);
 CompressedSums CompressedSumsOf(const ExecutorState& state);
 // Returns the bytes of the records of cold values. Requires every lock.
 uint64_t ColdBytesOf(const ExecutorState& state);
+// Returns the bytes that the data would take without compression and without a tier. Requires every lock.
+uint64_t PlainDataBytesOf(const ExecutorState& state);
 // ResourceExhausted: under a memory budget, a copy of the node's data would not fit beside it. Requires that no token is held. May park.
 absl::Status CheckRoomForSecondDataset(ExecutorState* const* states);
 

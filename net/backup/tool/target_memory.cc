@@ -1,5 +1,5 @@
 #include "net/backup/tool/target_memory.h"
-#include "engine/exec/memory/tier_account.h"
+#include "engine/tier/capacity.h"
 
 #include <fmt/format.h>
 
@@ -33,10 +33,10 @@ absl::StatusOr<std::vector<TargetMemory::Usage>> TargetMemory::AskUsage() {
     const uint64_t used = NumberOfInfo(info.text, "used_memory");
     const uint64_t exempt = NumberOfInfo(info.text, "mem_not_counted_for_evict");
     const uint64_t maxmemory = NumberOfInfo(info.text, "maxmemory");
-    const uint64_t tier_bytes =
-        maxmemory == 0 ? 0 : TierCapacity(NumberOfInfo(info.text, "tier_size"));
+    const uint64_t capacity_bytes =
+        maxmemory == 0 ? 0 : tier::DataCapacity(maxmemory, NumberOfInfo(info.text, "tier_size"));
     usage.push_back({used - std::min(used, exempt) + NumberOfInfo(info.text, "tier_cold_bytes"),
-                     maxmemory + tier_bytes, NumberOfInfo(info.text, "value_compression") != 0});
+                     capacity_bytes, NumberOfInfo(info.text, "value_compression") != 0});
   }
   return usage;
 }

@@ -107,7 +107,7 @@ void Gauge::Fill(planning::Report& report) {
   uint64_t limit = options.maxmemory != 0 ? options.maxmemory : config::MemoryLimit(options);
   if (ExecutorState& state = context_.node.state(0);
       state.tier != nullptr && options.maxmemory != 0)
-    limit = state.tier->DataCapacity(state);
+    limit = tier::DataCapacity(state.tier->UsageOf(state));
   // maxmemory also counts the node's memory at startup.
   report.limit = {.bytes = static_cast<double>(limit - std::min(*startup_bytes_, limit / 2)),
                   .load = static_cast<double>(context_.node.executor_count())};
