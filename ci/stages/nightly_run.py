@@ -229,10 +229,18 @@ def tools(night):
         require_idle()
         night.step("ci/failover --timeouts soak", ["ci/failover", "--timeouts", "soak"], limit_s=1800)
 
+    may_make_cgroups = any(os.access(f"/sys/fs/cgroup/{name}", os.W_OK) for name in ("memory", "cgroup.procs"))
+
+    def tier() -> None:
+        if not may_make_cgroups:
+            raise Later("it needs the right to make cgroups")
+        command = ["/usr/bin/python3", "ci/trials/tier_soak.py", "--minutes", "12", "--cores", "1", "--seed", str(int(night.done.commit[:7], 16))]
+        night.step("tier_soak.py", command, limit_s=3600)
+
     def memory() -> None:
         require_idle()
         valkey = peer_versions.environment(night.run).get("NORN_VALKEY_9")
-        if not valkey or not any(os.access(f"/sys/fs/cgroup/{name}", os.W_OK) for name in ("memory", "cgroup.procs")):
+        if not valkey or not may_make_cgroups:
             raise Later("it needs Valkey 9.1 and the right to make cgroups")
         night.step("ci/memory", ["ci/memory", "--valkey", valkey], limit_s=7200)
 
@@ -245,7 +253,8 @@ def tools(night):
             raise Later("this machine cannot run it")
     night.do("tools", [("kubernetes", kubernetes), piece("upgrade"), piece("package"), piece("consumer"),
                        piece("durability", "--defaults", "--seed", str(int(night.done.commit[:7], 16))),
-                       piece("peers", "--conda-forge", *others), ("failover", failover), ("soak", soak), ("memory", memory)],
+                       piece("peers", "--conda-forge", *others), ("failover", failover), ("soak", soak), ("memory", memory),
+                       ("tier", tier)],
              SHARES["tools"])
 
 
