@@ -521,7 +521,7 @@ std::string ScriptRun::RefusalByMemory(const CommandSpec& spec) {
   const bool is_beyond_limit =
       state_.budget.pressure != MemoryPressure::kNone && !group_.options().has_written;
   const bool is_refused =
-      (spec.Has(kDenyOom) && !allows_oom) || (is_beyond_limit && spec.Has(kWrite));
+      (MayGrowData(spec, state_) && !allows_oom) || (is_beyond_limit && spec.Has(kWrite));
   const bool is_local_write = state_.condition.replica && spec.Has(kDenyOom);
   if ((has_room || !is_refused) && (!is_local_write || DataMayGrow(state_, 1))) return {};
   return std::string(OutOfMemoryText(state_));

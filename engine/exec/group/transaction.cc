@@ -188,7 +188,7 @@ bool FitsMemory(const std::vector<QueuedWords>& queue, CommandGroup& group, cons
         (FlagsWithScripts(queued.Ref(), session, state) & kDenyOom) != 0) {
       return false;
     }
-    if (neediest == nullptr || spec->Has(kDenyOom)) neediest = spec;
+    if (neediest == nullptr || MayGrowData(*spec, state)) neediest = spec;
   }
   if (neediest == nullptr) return true;
   const bool is_local_write = state.condition.replica && !session.from_primary;

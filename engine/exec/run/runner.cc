@@ -15,6 +15,7 @@
 #include "engine/command/migration_control.h"
 #include "engine/config/budget_plan.h"
 #include "engine/exec/admit/access_gate.h"
+#include "engine/exec/admit/cold_gate.h"
 #include "engine/exec/admit/command_service.h"
 #include "engine/exec/admit/gates.h"
 #include "engine/exec/admit/redirect.h"
@@ -105,7 +106,7 @@ bool HasIndexes(const ExecutorState& state) {
       !ServesAtAGlance(command, state_, instant()) ||
       (command.spec->Has(kWrite) && !session.from_primary && !ConditionFor(session).usual());
   if (__builtin_expect(asked_again, 0) && RefusesLate(command, session, reply)) return;
-  if (!session.executing && !HasMemory(command, reply)) return;  // EXEC checks its whole queue
+  if (!session.executing && !HasMemory(command, session.db, reply)) return;  // EXEC has checked
   const bool writes = command.spec->Has(kWrite);
   touched_.reset();
   if (__builtin_expect(session.executing, 0)) FindTouched(command);
@@ -591,15 +592,16 @@ void Runner::Fail(const CommandSpec& spec, std::string_view text, ReplyWriter& r
   CountErrors(reply);
 }
 
-bool Runner::HasMemory(const CommandRef& command, ReplyWriter& reply) {
+bool Runner::HasMemory(const CommandRef& command, DbIndex db, ReplyWriter& reply) {
   if (!CountsWrites(state_)) return true;
   if (FitsMemory(*command.spec, HeldBy(command))) return true;
+  if (!command.spec->Has(kDenyOom) && !KeepsHashInMemory(command, db, state_)) return true;
   Refuse(command.spec, OutOfMemoryText(state_), reply);
   return false;
 }
 
 bool Runner::FitsMemory(const CommandSpec& spec, std::span<const uint32_t> partitions) {
-  const bool grows = spec.Has(kDenyOom);
+  const bool grows = MayGrowData(spec, state_);
   if (!grows && !spec.Has(kWrite) && HasRoomToSpare(state_)) return true;
   // One partition is enough to find out whether the node is above its limit.
   if (!grows && partitions.size() > 1) partitions = partitions.first(1);
