@@ -48,10 +48,12 @@ ReplicaFeed::Start ReplicaFeed::Begin(ExecutorState& state, std::string_view unr
     AtZero(executor,
            [&] { admission = replication_.Admit(session_.id, session_.replica->facts, request); });
   }
+  // After +DUALCHANNELSYNC the connection is silent until the snapshot begins, and `timeout` closes only normal clients.
+  // Valkey: the connection stays a normal client, so its replica never syncs if that wait exceeds `timeout`.
+  if (!admission.line.starts_with('-')) session_.client_class = ClientClass::kReplica;
   if (!admission.admitted) {
     return WriteAll(admission.line) ? Start::kAnswered : Start::kLost;
   }
-  session_.client_class = ClientClass::kReplica;
   if (env::QuietStream* const quiet = env::QuietStream::Of(stream_)) quiet->SetWriteThrough();
   input_.Append(unread);
   first_line_ = std::move(admission.line);

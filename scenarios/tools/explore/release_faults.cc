@@ -6,6 +6,7 @@
 #include <vector>
 
 #include "scenarios/testbed/spec/release_names.h"
+#include "scenarios/tools/explore/settings.h"
 
 namespace norn::scenarios {
 namespace {
@@ -33,12 +34,20 @@ constexpr auto kKnownFaults = std::to_array<KnownFault>({
     {"0.8.0", StartsClone},
 });
 
+// The idle timeout closes the main connection of a dual channel sync that waits for its snapshot.
+void OmitTimeoutBesideDualChannel(Scenario* scenario) {
+  if (OptionOf(*scenario, "dual-channel-replication-enabled") != "yes") return;
+  std::erase_if(scenario->node.options,
+                [](const OptionChoice& option) { return option.name == "timeout"; });
+}
+
 }  // namespace
 
 std::span<const KnownFault> KnownFaults() { return kKnownFaults; }
 
 Scenario WithoutKnownFaults(Scenario scenario, std::span<const KnownFault> faults) {
   for (const std::string& release : ReleasesOf(scenario)) {
+    if (IsReleaseBefore(release, "0.8.0")) OmitTimeoutBesideDualChannel(&scenario);
     for (const KnownFault& fault : faults) {
       if (!IsReleaseBefore(release, fault.fixed_in)) continue;
       std::erase_if(scenario.drill.steps, [&](const std::string& line) {

@@ -18,7 +18,7 @@ struct KnownFault {
 // Returns the known faults of the releases in ci/releases.txt.
 std::span<const KnownFault> KnownFaults();
 
-// Removes the steps that one of the scenario's releases is known to fail.
+// Removes the steps and options that one of the scenario's releases is known to fail.
 Scenario WithoutKnownFaults(Scenario scenario, std::span<const KnownFault> faults = KnownFaults());
 
 // Tells whether the last release lacks that option.

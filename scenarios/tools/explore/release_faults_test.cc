@@ -5,6 +5,8 @@
 #include <string>
 #include <vector>
 
+#include "scenarios/tools/explore/settings.h"
+
 namespace norn::scenarios {
 namespace {
 
@@ -31,6 +33,18 @@ TEST(WithoutKnownFaults, SparesOnlyTheReleasesThatHaveTheBug) {
   }
   for (const char* releases : {"this", "0.8.0 this", "0.10.0"})
     EXPECT_EQ(WithoutKnownFaults(ShardOfReleases(releases, steps), faults).drill.steps, steps);
+}
+
+TEST(WithoutKnownFaults, OmitsTheIdleTimeoutBesideADualChannelOfTheLastRelease) {
+  const auto timeout_with = [](const std::string& releases, const std::string& dual_channel) {
+    Scenario scenario = ShardOfReleases(releases, {});
+    SetOption("timeout", "1", &scenario.node.options);
+    SetOption("dual-channel-replication-enabled", dual_channel, &scenario.node.options);
+    return OptionOf(WithoutKnownFaults(scenario), "timeout");
+  };
+  EXPECT_EQ(timeout_with("0.7.0 this", "yes"), "");
+  EXPECT_EQ(timeout_with("0.7.0 this", "no"), "1");
+  EXPECT_EQ(timeout_with("this", "yes"), "1");
 }
 
 }  // namespace
