@@ -8,6 +8,7 @@
 #include <vector>
 
 #include "engine/config/words.h"
+#include "scenarios/testbed/nodes/durability_options.h"
 #include "scenarios/testbed/operations/steps/caller.h"
 #include "scenarios/testbed/operations/steps/true_state.h"
 #include "scenarios/testbed/run/run.h"
@@ -84,7 +85,7 @@ void SwitchReleases(Site& site, const std::vector<std::string>& releases) {
   for (const size_t node : site.PresentNodes()) {
     ServerHost& host = site.host(node);
     if (site.is_proxy(node)) continue;
-    if (host.release() == kThisRelease && host.Option("appendonly").empty())
+    if (host.release() == kThisRelease && LeavesLogToRelease(host.options()))
       WriteDurabilityOptions(site, node);
     host.SetOption(std::string(kReleaseOption),
                    releases[host.release() == ResolveRelease(releases[0]) ? 1 : 0]);
