@@ -283,9 +283,11 @@ bool ClusterClient::Note(KeyNumber key, const Answer& answer, size_t reply) {
     Complain("GET answered " + value.text);
     return false;
   }
-  record_.history.reads.push_back({key, settings_.index, record_.number_of(answer.node),
-                                   answer.of_replica, answer.invoke_ns, answer.complete_ns,
-                                   *std::move(list)});
+  const NodeNumber node = record_.number_of(answer.node);
+  const bool of_replica =
+      answer.of_replica || record_.may_have_read_as_replica(node, Instant{answer.invoke_ns});
+  record_.history.reads.push_back({key, settings_.index, node, of_replica, answer.invoke_ns,
+                                   answer.complete_ns, *std::move(list)});
   return true;
 }
 

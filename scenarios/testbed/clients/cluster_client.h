@@ -39,6 +39,8 @@ struct ClusterRecord {
   // The nodes of the shard that has the slot, dead or alive, as bits; 0: not clear.
   std::function<uint64_t(SlotId)> members_of;
   std::function<NodeNumber(std::string_view address)> number_of;
+  // Tells whether the node may have answered a plain read as a replica since that time.
+  std::function<bool(NodeNumber node, Instant since)> may_have_read_as_replica;
   // Hears of each operation: its slot, since when it was tried, and whether it was answered well.
   std::function<void(SlotId slot, int64_t from_ns, bool answered)> served;
   // Told of each request that was refused for good, with its last error.

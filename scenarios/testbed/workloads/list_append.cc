@@ -36,6 +36,9 @@ class ListAppendWorkload final : public Workload {
       const auto number = numbers_.find(address);
       return number == numbers_.end() ? kUnknownNode : number->second;
     };
+    record_.may_have_read_as_replica = [this](NodeNumber node, Instant since) {
+      return run_.observer().seen().MayHaveReadAsReplica(node, since);
+    };
     record_.served = std::bind_front(&ListAppendWorkload::NoteRequest, this);
     for (size_t shard = 0; run_.timeline() != nullptr && shard < run_.layout().shards; ++shard) {
       const cluster::SlotRange slots = run_.layout().SlotsOf(shard);

@@ -279,12 +279,6 @@ class Writer {
                               node.sync.target, node.sync.minimum);
   }
 
-  // The replicas of a single shard answer plain reads, so a client that reaches a replaced primary may rightly get old data. The final
-  // reads still count the lost writes.
-  int ReadWeight() const {
-    return std::ranges::any_of(nodes_, &RecordedNode::single_shard) ? 0 : 8;
-  }
-
   std::string SectionsText() const {
     return fmt::format(
         "\n[cluster]\nshards = {}\n{}\nnode_timeout = \"{}\"\nseed_config = true\n"
@@ -293,9 +287,8 @@ class Writer {
         "repl-diskless-sync-delay = 0\n"
         "\n[clients]\ncount = [4, 10]\nthink_time = [\"1ms\", \"30ms\"]\ntimeout = \"500ms\"\n"
         "groups = [6, 20]\n"
-        "\n[workload]\nread = {}\nwrite = 8\ncounter = 3\ntransaction = 3\n",
-        shards_.size(), LayoutText(), FormatDuration(Timeout().ns), LatencyText(), OptionsText(),
-        ReadWeight());
+        "\n[workload]\nread = 8\nwrite = 8\ncounter = 3\ntransaction = 3\n",
+        shards_.size(), LayoutText(), FormatDuration(Timeout().ns), LatencyText(), OptionsText());
   }
 
   // "" for a node that was none of the cluster then.

@@ -59,6 +59,8 @@ Sighting SeenCluster::Read(NodeNumber node, const NodeView& view) {
     if (!self.is_primary()) seen.followed_at = Instant::Past();
   }
   const bool was_replica = std::exchange(life.was_replica, !self.is_primary());
+  seen.replica_until =
+      self.is_primary() ? std::min(seen.replica_until, world_.now()) : Instant::Never();
   const bool ruled = std::exchange(seen.primary_with_slots, self.is_primary() && self.owns_slots());
   if (!seen.primary_with_slots) return sighting;
   cluster::SlotSet slots;
@@ -190,6 +192,11 @@ std::optional<NodeNumber> SeenCluster::ReplicatedPrimaryOf(NodeNumber node) cons
   const std::optional<NodeNumber> primary = NumberOf(self.primary);
   const bool has_copy = primary && Runs(*primary) && hosts_[node]->HasCopyFrom({hosts_[*primary]});
   return has_copy ? primary : std::nullopt;
+}
+
+bool SeenCluster::MayHaveReadAsReplica(NodeNumber node, Instant since) const {
+  return node < size() && nodes_[node].replica_until >= since &&
+         hosts_[node]->Option("cluster-single-shard") == "yes";
 }
 
 bool SeenCluster::HoldsLease(NodeNumber node) const {

@@ -35,6 +35,8 @@ struct SeenNode {
   int64_t died_ns = 0;              // the life before
   // When the stream of its present or last primary last advanced its offset, in this life.
   Instant followed_at = Instant::Past();
+  // When the node last ceased to be a replica; Never(): it is one.
+  Instant replica_until = Instant::Past();
 };
 
 // A node has changed. Valid until its next step.
@@ -88,6 +90,8 @@ class SeenCluster {
   bool Rules(NodeNumber node) const {
     return nodes_[node].primary_with_slots && !nodes_[node].gone;
   }
+  // Tells whether the node may have answered a plain read as a replica since that time. Only the replicas of a single shard do that.
+  bool MayHaveReadAsReplica(NodeNumber node, Instant since) const;
   // Tells whether the node has a term and a lease. MayWrite: and its cluster is up.
   bool HoldsLease(NodeNumber node) const;
   bool MayWrite(NodeNumber node) const;

@@ -140,6 +140,9 @@ ClusterClient ScriptClients::MakeClient(size_t number) {
     record.groups.resize(static_cast<size_t>(scenario.clients.groups.Draw(site_.prng())));
     for (size_t group = 0; group < record.groups.size(); ++group) record.NewKeys(group);
     record.members_of = [this](SlotId slot) { return stage_.observer.MembersOf(slot); };
+    record.may_have_read_as_replica = [this](NodeNumber node, Instant since) {
+      return stage_.observer.seen().MayHaveReadAsReplica(node, since);
+    };
     record.number_of = [this](std::string_view address) {
       return static_cast<NodeNumber>(NodeAtAddress(site_, address).value_or(kUnknownNode));
     };
