@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-"""The lists of old files and of marks that are exempt from a check only shrink.
+"""The lists of old files, marks and commands that are exempt from a check only shrink.
 
 1. Each list has exactly the size that SIZES records, so a removed line leaves no room for another.
 2. Each line was in the list at the last release (ci/releases.txt), with at least the same count. So a new file cannot take the place of
@@ -25,6 +25,7 @@ import tree
 SIZES = {
     "ci/checks/lint_old.txt": 966,
     "ci/checks/plants_old.txt": 112,
+    "ci/process/footprint_known.txt": 0,
     "ci/stages/unreached_marks.txt": 7,
 }
 

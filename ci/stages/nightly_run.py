@@ -236,6 +236,9 @@ def tools(night):
             raise Later("it needs Valkey 9.1 and the right to make cgroups")
         night.step("ci/memory", ["ci/memory", "--valkey", valkey], limit_s=7200)
 
+    def footprint() -> None:
+        night.step("ci/process/footprint.py", ["ci/process/footprint.py"], parse=steps.last_counts, limit_s=7200)
+
     def kubernetes():
         require_idle()
         skips = len(night.run.skipped)
@@ -245,7 +248,8 @@ def tools(night):
             raise Later("this machine cannot run it")
     night.do("tools", [("kubernetes", kubernetes), piece("upgrade"), piece("package"), piece("consumer"),
                        piece("durability", "--defaults", "--seed", str(int(night.done.commit[:7], 16))),
-                       piece("peers", "--conda-forge", *others), ("failover", failover), ("soak", soak), ("memory", memory)],
+                       piece("peers", "--conda-forge", *others), ("failover", failover), ("soak", soak), ("memory", memory),
+                       ("footprint", footprint)],
              SHARES["tools"])
 
 

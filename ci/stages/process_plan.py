@@ -18,7 +18,7 @@ EXCLUSIVE = (
 )
 
 # These start first, longest first, so that none runs on alone at the end. process_tests.py prints the time of each file.
-LONGEST = _files("mixed_cluster cluster recovery stored_releases slot_migration planned_stops saved_copies replication archive sync_replication furthest_copy memory_budget moving_keys slot_ownership "
+LONGEST = _files("mixed_cluster cluster footprint recovery stored_releases slot_migration planned_stops saved_copies replication archive sync_replication furthest_copy memory_budget moving_keys slot_ownership "
                  "returning_nodes archive_owners archive_damage valkey_suite guides_operate guides_setup guides_simulator tutorials tls resume persistence "
                  "open_slots shutdown start tools")
 
