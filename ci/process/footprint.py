@@ -120,12 +120,11 @@ def play(cases: Iterable[Case], known: set[str], settle_s: float = SETTLE_S, is_
     try:
         for case in cases:
             began = time.monotonic()
-            failure = player.play(case, 0 if f"lasting/{case.name}" in known else settle_s)
+            failures = player.play(case, 0 if f"lasting/{case.name}" in known else settle_s)
             if is_verbose:
                 print(f"{time.monotonic() - began:5.2f} s {case.context}, {case.node}, {case.form.fixture.name}: {case.form.text[:80]} | "
                       + " | ".join(player.trace), flush=True)
-            if failure:
-                yield Finding(case, failure)
+            yield from (Finding(case, failure) for failure in failures)
     finally:
         player.close()
 
@@ -162,15 +161,16 @@ def main() -> int:
     if arguments.list:
         print("\n".join(f"{case.context}, {case.node}, {case.form.fixture.name}: {case.form.text}" for case in cases))
         return 0
-    failed, seen = 0, set()
+    failed, seen = set(), set()
     for finding in play(cases, known, is_verbose=arguments.verbose):
         seen.add(finding.name)
-        failed += finding.name not in known
+        if finding.name not in known:
+            failed.add(finding.case)
         print("KNOWN" if finding.name in known else "FOUND", finding, flush=True)
     if set(cases) >= set(plan(forms, commands)):
         for name in sorted(known - seen):
             print(f"PASSES {name}: delete its line in footprint_known.txt")
-    print(f"{sum(os.times()[:4]):.0f} s of CPU time\n{len(cases) - failed} passed, {failed} failed")
+    print(f"{sum(os.times()[:4]):.0f} s of CPU time\n{len(cases) - len(failed)} passed, {len(failed)} failed")
     return 0 if cases and not failed else 1
 
 

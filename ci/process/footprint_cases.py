@@ -130,6 +130,7 @@ class Player:
 
     def __init__(self) -> None:
         self.trace: list[str] = []  # what the last case did
+        self._peak_failures: list[Failure] = []
         self._settle_s = 0.0
         self._nodes: list[Node] = []  # the primary, and its replica if it has one
         self._setting: tuple[str, str, str] | None = None
@@ -142,12 +143,12 @@ class Player:
             self._nodes.pop().remove()
         self._setting = self._fixture = None
 
-    def play(self, case: Case, settle_s: float) -> Failure | None:
-        """Returns the first check that fails. A kill takes precedence over its consequences.
+    def play(self, case: Case, settle_s: float) -> list[Failure]:
+        """Returns the checks that fail. Each but `peak` ends the case, and a kill takes precedence over its consequences.
 
         `settle_s` is how long the node may take to return the memory that it has freed.
         """
-        self.trace, self._settle_s, failure = [], settle_s, None
+        self.trace, self._peak_failures, self._settle_s, failure = [], [], settle_s, None
         try:
             for scale in case.scales():
                 reply = self._play_at(case, scale)
@@ -163,7 +164,7 @@ class Player:
                 failure = Failure("kill", f"{role}: {reason}")
         if failure or case.form.reader or "fresh" in case.form.marks:
             self.close()
-        return Failure(failure.check, f"{self._step}: {failure}") if failure else None
+        return [Failure(each.check, f"{self._step}: {each}") for each in (*self._peak_failures, failure) if each]
 
     def _start(self, case: Case) -> None:
         self.close()
@@ -263,7 +264,7 @@ class Player:
             self._await_replica()
             self._check_reply(case, reply)
             if case.node == "roomy":
-                _check_peaks(before)
+                self._peak_failures += _peak_failures(before)
             else:
                 self._check_refusal(case, reply, state, after)
             if is_changed and case.node != "roomy" and case.context == "replica":
@@ -344,11 +345,11 @@ class _Memory:
         return self.node.status_bytes()["RssAnon"] - self._status["RssAnon"], used_bytes - self._used_bytes
 
 
-def _check_peaks(before: list[_Memory]) -> None:
+def _peak_failures(before: list[_Memory]) -> Iterator[Failure]:
     """A replica cannot refuse, so it may also take what its primary has asked for."""
     asked_bytes = 0
     for role, memory in zip(("the node", "the replica"), before):
         peak_bytes = memory.peak_growth_bytes()
         asked_bytes = max(asked_bytes, memory.node.number("memory", "mem_asked_peak"))
         if peak_bytes > asked_bytes + SLACK_BYTES:
-            raise Failure("peak", f"{role} grew by {_mib(peak_bytes)}, and asked for {_mib(asked_bytes)}")
+            yield Failure("peak", f"{role} grew by {_mib(peak_bytes)}, and asked for {_mib(asked_bytes)}")
