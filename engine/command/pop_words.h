@@ -24,6 +24,26 @@ std::optional<size_t> PopCountAt(CommandContext& c, size_t at);
 // As WaitOrReplyNull, for those keys.
 void WaitForWords(CommandContext& c, const KeyWords& words, KeyWait wait);
 
+// Asks for the memory of a write that replies elements of the value at `place`, because a write
+// cannot end half way. `visit(add)` must call add(element) for each. Returns false if the error is
+// replied.
+template <typename Visit>
+bool TakeForElements(CommandContext& c, const ValuePlace& place, Visit&& visit) {
+  constexpr uint64_t kFramingBytes = 32;  // with a score
+  if (place.UsedBytes() <= kSmallRequestBytes.value() / 8) return true;
+  uint64_t bytes = 0;
+  uint64_t count = 0;
+  visit([&](const PackedValue& element) {
+    PackedScratch scratch;
+    bytes += element.View(scratch).size() + kFramingBytes;
+    ++count;
+  });
+  // The buffer of a reply with many elements exists twice while it grows.
+  if (c.memory.Take(count > 1 ? 2 * bytes : bytes)) return true;
+  c.reply.Error(c.memory.error());
+  return false;
+}
+
 // Calls take(key, place) with the first of the keys that is there. True: it did, or replied that a key is of another type.
 template <typename Take>
 bool TakeFirst(CommandContext& c, const KeyWords& words, ValueType type, Take&& take) {

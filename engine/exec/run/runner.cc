@@ -92,6 +92,11 @@ bool IsBelowCapacity(ExecutorState& state) {
          state.memory->NodeBytes(state.env.executor()) < config::DataCapacity(state.options());
 }
 
+// PFDEBUG is an administrative command that writes.
+bool MayHaveEffects(const CommandSpec& spec) {
+  return spec.placement != Placement::kHome && (!spec.Has(kAdmin) || spec.Has(kWrite));
+}
+
 bool HasIndexes(const ExecutorState& state) {
   return __builtin_expect(state.indexes != nullptr && state.indexes->active(), 0);
 }
@@ -101,19 +106,17 @@ bool HasIndexes(const ExecutorState& state) {
 // Run is flattened, because its usual steps take fewer instructions than calls would. Rare steps
 // are marked `noinline`.
 [[gnu::flatten]] void Runner::Run(const CommandRef& command, Session& session, ReplyWriter& reply) {
-  const bool asked_again =
-      (command.rights != session.rights && !session.unrestricted) ||
-      !ServesAtAGlance(command, state_, instant()) ||
-      (command.spec->Has(kWrite) && !session.from_primary && !ConditionFor(session).usual());
+  const bool writes = command.spec->Has(kWrite);
+  const bool asked_again = (command.rights != session.rights && !session.unrestricted) ||
+                           !ServesAtAGlance(command, state_, instant()) ||
+                           (writes && !session.from_primary && !ConditionFor(session).usual());
   if (__builtin_expect(asked_again, 0) && RefusesLate(command, session, reply)) return;
   if (!session.executing && !HasMemory(command, session.db, reply)) return;  // EXEC has checked
-  const bool writes = command.spec->Has(kWrite);
   touched_.reset();
   if (__builtin_expect(session.executing, 0)) FindTouched(command);
   const WallTime now = stopped_ && command.spec->placement == Placement::kHome ? told_ : wall();
-  const bool listened = state_.effect_sink != nullptr &&
-                        command.spec->placement != Placement::kHome && !HeldBy(command).empty() &&
-                        (!command.spec->Has(kAdmin) || command.spec->Has(kWrite));  // PFDEBUG
+  const bool listened =
+      state_.effect_sink != nullptr && MayHaveEffects(*command.spec) && !HeldBy(command).empty();
   const DbIndex db = session.db;
   Effect effect = listened ? Effect(&state_.effect_scratch, db) : Effect();
   const bool may_retry = state_.budget.on() && command.spec->key_spec_count != 0;
@@ -148,9 +151,8 @@ bool HasIndexes(const ExecutorState& state) {
   const bool takes_first = may_retry && (state_.tier != nullptr || (writes && HasIndexes(state_)));
   if (__builtin_expect(!takes_first, 1) || TakeForIndexesAndTier(context, command))
     Handle(context, command);
-  if (__builtin_expect(handler_memory_.asked_bytes != 0, 0) &&
-      RetryWithRoom(command, context, reply_before, changes_before))
-    return;
+  const bool has_asked = __builtin_expect(handler_memory_.asked_bytes != 0, 0);
+  if (has_asked && RetryWithRoom(command, context, reply_before, changes_before)) return;
   if (listened) Record(command, db, effect, changes_before);
   if (__builtin_expect(state_.tier != nullptr, 0)) SettleLateValues(command);
   TellOthers(command, session, db);

@@ -197,6 +197,7 @@ void AclSetRole(CommandContext& c) {
   const acl::Roles& roles = c.node.access().roles();
   acl::Roles changed;
   if (const auto known = roles.find(c.word(2)); known != roles.end()) changed.insert(*known);
+  if (changed.empty() && !c.node.DataMayGrow(0)) return c.reply.Error(kNoRoomInProcess);
   const absl::Status status =
       acl::ChangeRole(&changed, c.word(2), WordsFrom(c, 3), RulebookOf(c.node.config().options));
   if (status.ok()) c.node.access().ChangeRoles(changed, c.session.id);
@@ -291,6 +292,9 @@ void AclSetUser(CommandContext& c) {
   if (!acl::IsUserName(c.word(2))) {
     return c.reply.Error("ERR Usernames can't contain spaces or null characters");
   }
+  // A known user can always be changed, so that access can be revoked on a full node.
+  if (acl::Find(c.node.access().users(), c.word(2)) == nullptr && !c.node.DataMayGrow(0))
+    return c.reply.Error(kNoRoomInProcess);
   ReplyStatus(c, c.node.access().SetUser(c.word(2), WordsFrom(c, 3), c.session.id));
 }
 

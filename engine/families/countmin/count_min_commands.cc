@@ -137,6 +137,7 @@ void CmsMerge(CommandContext& c) {
     if (sketch->shape() != into->shape()) return c.reply.Error("CMS: width/depth is not equal");
     parts.push_back({sketch, *weight});
   }
+  if (!TakeForData(c, 0, into->UsedBytes())) return;
   bool fits = false;
   kSketches.ChangeValue(c, key, found,
                         [&](CountMinSketch& sketch) { fits = sketch.BecomeSumOf(parts); });

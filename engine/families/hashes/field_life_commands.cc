@@ -61,7 +61,7 @@ void ExpireFields(CommandContext& c, TimeUnit unit) {
   const std::optional<int64_t> deadline_ms = ReadFieldDeadline(c, c.word(2), unit);
   if (!deadline_ms) return;
   std::optional<WritableHash> hash = WriteHash(c);
-  if (!hash) return;
+  if (!hash || !hash->TakeForValues(c, *fields)) return;
   Changed changed;
   c.reply.Array(fields->size());
   for (const std::string_view name : *fields) {
@@ -114,7 +114,7 @@ void HPersist(CommandContext& c) {
   const auto fields = ReadFields(c, 3, 1, kFieldsMismatch);
   if (!fields) return;
   std::optional<WritableHash> hash = WriteHash(c);
-  if (!hash) return;
+  if (!hash || !hash->TakeForValues(c, *fields)) return;
   std::vector<std::string_view> changed;
   c.reply.Array(fields->size());
   for (const std::string_view name : *fields) {

@@ -151,6 +151,7 @@ void HGetEx(CommandContext& c) {
   if (!deadline_ms) return;
   const bool erases = options.expiry.given && HasPassed(c, *deadline_ms);
   WritableHash hash{PlaceOf(c, key, *found, ValueType::kHash)};
+  if (!hash.TakeForValues(c, request->fields)) return;
   HashWriter writer(hash.place, c.rules());
   std::vector<std::string_view> changed;
   c.reply.Array(request->fields.size());
@@ -176,7 +177,7 @@ void HGetDel(CommandContext& c) {
   const auto fields = ReadFields(c, 3, 1, kFieldsMismatch);
   if (!fields) return;
   std::optional<WritableHash> hash = WriteHash(c);
-  if (!hash) return;
+  if (!hash || !hash->TakeForValues(c, *fields)) return;
   HashWriter writer(hash->place, c.rules());
   std::vector<std::string_view> deleted;
   c.reply.Array(fields->size());

@@ -1,5 +1,7 @@
 #include "engine/families/hashes/hash_access.h"
 
+#include "engine/command/pop_words.h"
+
 #include "engine/base/number.h"
 #include "engine/families/hashes/expired_fields.h"
 
@@ -19,6 +21,14 @@ std::optional<std::optional<HashReader>> ReadHash(CommandContext& c) {
   if (!found) return std::nullopt;
   if (!*found) return std::optional<HashReader>();
   return std::optional<HashReader>(HashReader(**found, c.moment.expired_up_to_ms()));
+}
+
+bool WritableHash::TakeForValues(CommandContext& c, std::span<const std::string_view> names) const {
+  return !place.exists() || TakeForElements(c, place, [&](const auto& add) {
+    for (const std::string_view name : names) {
+      if (const std::optional<HashField> field = Find(c, name)) add(field->value);
+    }
+  });
 }
 
 std::optional<WritableHash> WriteHash(CommandContext& c) {

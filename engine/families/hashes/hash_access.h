@@ -4,6 +4,7 @@
 #include <cstddef>
 #include <cstdint>
 #include <optional>
+#include <span>
 #include <string_view>
 
 #include "engine/command/command.h"
@@ -22,6 +23,9 @@ struct WritableHash {
     if (!place.exists()) return std::nullopt;
     return HashReader(place, c.moment.expired_up_to_ms()).Find(name);
   }
+  // Asks for a copy of the values of those fields, which are replied or rebuilt with a new deadline.
+  // Returns false if the error is replied.
+  bool TakeForValues(CommandContext& c, std::span<const std::string_view> names) const;
   bool FieldsExpire() const {
     return place.exists() && HashReader(place, INT64_MIN).has_deadlines();
   }

@@ -7,6 +7,7 @@
 #include "engine/command/command_budget.h"
 #include "engine/command/module_replies.h"
 #include "engine/families/json/path_value.h"
+#include "engine/families/json/printer.h"
 #include "engine/families/json/redis_selector.h"
 
 namespace norn::json {
@@ -71,6 +72,20 @@ std::optional<DocumentKey> FindDocumentForWrite(CommandContext& c, size_t at) {
 
 size_t DepthMax(const CommandContext& c) {
   return c.session.from_primary ? kAnyDepth : static_cast<size_t>(c.options.json_max_path_limit);
+}
+
+bool TakeForTexts(CommandContext& c, uint64_t copies) {
+  constexpr uint64_t kMemberBytes = 40;
+  constexpr size_t kMemberTextBytesMin = 8;  // where most names differ
+  constexpr size_t kShortTextBytes = 4096;
+  uint64_t bytes = 0;
+  for (const std::string_view text : c.words) {
+    if (text.size() <= kShortTextBytes) continue;
+    const auto colons = static_cast<size_t>(std::ranges::count(text, ':'));
+    bytes +=
+        copies * text.size() + kMemberBytes * std::min(colons, text.size() / kMemberTextBytesMin);
+  }
+  return bytes == 0 || TakeForData(c, 0, bytes);
 }
 
 bool IsTooLarge(const CommandContext& c, size_t bytes) {
@@ -264,6 +279,26 @@ void PropagateDocument(CommandContext& c, const Key& key) {
 
 void NotifyJson(CommandContext& c, std::string_view event, std::string_view key) {
   c.Notify(config::kNotifyGeneric | config::kNotifyModule, event, key);
+}
+
+// ---- for other families (path_value.h) ----
+
+const Document* DocumentOf(const Entry& entry) {
+  return static_cast<const Document*>(FindObjectOf(entry, kDocumentType));
+}
+
+bool IsValidPath(std::string_view path) { return ParsePath(path).error.empty(); }
+
+std::vector<Value> ValuesAt(const Document& document, std::string_view path) {
+  Found found;
+  if (!FindValues(document, path, PathRules::kValkey, &found, nullptr).empty()) return {};
+  return std::move(found.values);
+}
+
+std::string TextOf(const Document& document, Value value) {
+  std::string text;
+  Print(value, document.keys(), {}, &text);
+  return text;
 }
 
 }  // namespace norn::json

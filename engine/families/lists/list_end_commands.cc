@@ -39,6 +39,14 @@ void Push(CommandContext& c, ListEnd end, bool must_exist) {
   c.reply.Integer(static_cast<int64_t>(size));
 }
 
+bool TakeForPop(CommandContext& c, const KeyPlace& place, ListEnd end, size_t count) {
+  return TakeForElements(c, place, [&](const auto& add) {
+    const ListReader reader(place);
+    reader.Visit(end == ListEnd::kFront ? 0 : reader.size() - 1, end,
+                 [&](const PackedValue& element) { return add(element), --count > 0; });
+  });
+}
+
 // Replies `count` elements from that end, the end first, and takes them away.
 void PopRange(CommandContext& c, const Key& key, KeyPlace& place, ListEnd end, size_t count) {
   ListWriter writer(place, c.rules());
@@ -69,11 +77,12 @@ void Pop(CommandContext& c, ListEnd end) {
   if (!found) return;
   if (!*found) return count ? c.reply.NullArray() : c.reply.Null();
   KeyPlace place = PlaceOf(c, key, *found, kType);
+  if (count == 0) return c.reply.Array(0);
+  if (!TakeForPop(c, place, end, static_cast<size_t>(count.value_or(1)))) return;
   if (!count) {
     c.reply.Bulk(ListWriter(place, c.rules()).Pop(end));
     return NotifyPop(c, end, key, place);
   }
-  if (*count == 0) return c.reply.Array(0);
   PopRange(c, key, place, end, static_cast<size_t>(*count));
 }
 
@@ -91,6 +100,10 @@ bool Move(CommandContext& c, ListEnd from_end, ListEnd to_end, const KeyWait* wa
   if (!OfTypeOrReply(c, source, kType)) return false;
   if (!OfTypeOrReply(c, c.DbFor(to).FindAny(to), kType)) return false;
   KeyPlace from_place = PlaceOf(c, from, source, kType);
+  // The element exists in the reply, and between the two lists.
+  for (int copy = 0; copy < 2; ++copy) {
+    if (!TakeForPop(c, from_place, from_end, 1)) return false;
+  }
   ListWriter from_writer(from_place, c.rules());
   if (from.bytes == to.bytes && from_writer.size() == 1) {
     // It stays where it is, and the key keeps its deadline; still the command counts as a change.
@@ -122,6 +135,7 @@ void MPop(CommandContext& c, bool waits) {
   if (!timeout) return;
   const bool replied = TakeFirst(c, *keys, kType, [&](const Key& key, KeyPlace& place) {
     const size_t popped = std::min(*count, ListReader(place).size());
+    if (!TakeForPop(c, place, *end, popped)) return;
     c.reply.Array(2);
     c.reply.Bulk(key.bytes);
     PopRange(c, key, place, *end, popped);
@@ -137,6 +151,7 @@ void PopOrWait(CommandContext& c, ListEnd end) {
   if (!timeout) return;
   const KeyWords keys{1, c.count() - 1};
   const bool replied = TakeFirst(c, keys, kType, [&](const Key& key, KeyPlace& place) {
+    if (!TakeForPop(c, place, end, 1)) return;
     c.reply.Array(2);
     c.reply.Bulk(key.bytes);
     c.reply.Bulk(ListWriter(place, c.rules()).Pop(end));

@@ -9,6 +9,7 @@
 #include "engine/command/collection_scan.h"
 #include "engine/command/command_budget.h"
 #include "engine/command/node_control.h"
+#include "engine/command/pop_words.h"
 #include "engine/command/repeated_draw.h"
 #include "engine/command/typed_key.h"
 #include "engine/families/sets/set_handlers.h"
@@ -79,8 +80,11 @@ void PopOne(CommandContext& c) {
   const std::optional<EntryRef> found = FindOfTypeForWrite(c, key, kType);
   if (!found) return;
   if (!*found) return c.reply.Null();
-  const std::string member = SetReader(**found).Random(PrngFor(c, key)).ToString();
+  const PackedValue drawn = SetReader(**found).Random(PrngFor(c, key));
   KeyPlace place = PlaceOf(c, key, *found, kType);
+  // The member is copied, and then goes into the reply and the effect.
+  if (!TakeForElements(c, place, [&](const auto& add) { add(drawn), add(drawn); })) return;
+  const std::string member = drawn.ToString();
   SetWriter(place, c.rules()).Remove(member);
   NotifyRemoval(c, config::kNotifySet, "spop", key, place);
   c.effect.Instead({"SREM", key.bytes, member});
@@ -113,6 +117,9 @@ void PopSeveral(CommandContext& c) {
   if (!*found || *count == 0) return c.reply.Set(0);
   const SetReader reader(**found);
   if (static_cast<uint64_t>(*count) >= reader.size()) {
+    if (!TakeForElements(c, PlaceOf(c, key, *found, kType),
+                         [&](const auto& add) { reader.ForEach(add); }))
+      return;
     c.reply.Set(reader.size());
     reader.ForEach([&](const PackedValue& member) { ReplyMember(c, member); });
     c.DbFor(key).Erase(key, *found);

@@ -10,6 +10,7 @@
 
 #include "engine/base/hash.h"
 #include "engine/command/arguments.h"
+#include "engine/command/command_budget.h"
 #include "engine/families/streams/stream_erasure.h"
 #include "engine/families/streams/stream_handlers.h"
 #include "engine/families/streams/stream_notes.h"
@@ -277,6 +278,9 @@ void XAdd(CommandContext& c) {
     words->message = message = MessageOfFields(given);
   }
   if (RepliesToDuplicate(c, *words, place)) return;
+  // The record of the message is looked up and stored as further copies.
+  if (!words->producer.empty() && !TakeForData(c, words->producer.size() + words->message.size()))
+    return;
   std::optional<Stream> none;
   const Stream& before = *found ? StreamOf(**found) : none.emplace();
   if (before.last_id() == kStreamIdMax) {

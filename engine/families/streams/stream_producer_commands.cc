@@ -5,6 +5,7 @@
 #include <optional>
 
 #include "engine/command/arguments.h"
+#include "engine/command/command_budget.h"
 #include "engine/families/streams/stream_handlers.h"
 #include "engine/families/streams/stream_notes.h"
 #include "engine/families/streams/stream_words.h"
@@ -84,6 +85,7 @@ void XIdmpRecord(CommandContext& c) {
   const StreamProducers::Record record{c.word(2), c.word(3), *id};
   if (record.producer.empty()) return c.reply.Error("ERR producer ID must be non-empty");
   if (record.message.empty()) return c.reply.Error("ERR idempotent ID must be non-empty");
+  if (!TakeForData(c, record.producer.size() + record.message.size())) return;
   // A log of Redis also has records of entries that were trimmed.
   if (!c.session.from_primary) {
     const Stream& stream = StreamOf(*place->found());

@@ -8,6 +8,7 @@
 #include "engine/base/number.h"
 #include "engine/base/words.h"
 #include "engine/command/arguments.h"
+#include "engine/command/command_budget.h"
 #include "engine/families/tdigest/t_digest_handlers.h"
 #include "engine/families/tdigest/t_digest_keys.h"
 
@@ -143,6 +144,10 @@ void TDigestMerge(CommandContext& c) {
     }
     parts.push_back(source);
   }
+  uint64_t part_bytes = 0;
+  for (const TDigest* part : parts) part_bytes = std::max<uint64_t>(part_bytes, part->UsedBytes());
+  // The nodes of a part are copied and sorted, beside those of the result.
+  if (!TakeForData(c, part_bytes, 3 * part_bytes)) return;
   auto merged = std::make_unique<TDigest>(options->compression.value_or(compression));
   for (const TDigest* part : parts) {
     if (!merged->AddAllOf(*part)) return c.reply.Error("ERR T-Digest: overflow detected");

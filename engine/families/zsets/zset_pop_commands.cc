@@ -28,6 +28,13 @@ void NotifyPop(CommandContext& c, Direction direction, const Key& key, const Key
                 place);
 }
 
+bool TakeForPop(CommandContext& c, const KeyPlace& place, const RankRange& range) {
+  return TakeForElements(c, place, [&](const auto& add) {
+    ZsetReader(place).Visit(range, Direction::kUp,
+                            [&](const ZsetMember& member) { return add(member.name), true; });
+  });
+}
+
 // Replies each member of the range, beside its score or as a pair with it, and takes them away.
 void TakeRange(CommandContext& c, const Key& key, KeyPlace& place, Direction direction,
                const RankRange& range, bool pairs) {
@@ -57,6 +64,7 @@ void PopEnd(CommandContext& c, Direction direction) {
   if (!*found || count == 0) return c.reply.Array(0);
   KeyPlace place = PlaceOf(c, key, *found, kType);
   const RankRange range = EndRange(place, direction, count);
+  if (!TakeForPop(c, place, range)) return;
   // With a count RESP3 gets pairs, without one name and score side by side.
   const bool pairs = c.reply.resp() == Resp::k3 && c.count() == 3;
   c.reply.Array(pairs ? range.count : 2 * range.count);
@@ -86,6 +94,7 @@ void MPop(CommandContext& c, bool waits) {
   if (!timeout) return;
   const bool replied = TakeFirst(c, *keys, kType, [&](const Key& key, KeyPlace& place) {
     const RankRange range = EndRange(place, *direction, *count);
+    if (!TakeForPop(c, place, range)) return;
     c.reply.Array(2);
     c.reply.Bulk(key.bytes);
     c.reply.Array(range.count);
@@ -103,9 +112,11 @@ void PopOrWait(CommandContext& c, Direction direction) {
   if (!timeout) return;
   const KeyWords keys{1, c.count() - 1};
   const bool replied = TakeFirst(c, keys, kType, [&](const Key& key, KeyPlace& place) {
+    const RankRange range = EndRange(place, direction, 1);
+    if (!TakeForPop(c, place, range)) return;
     c.reply.Array(3);
     c.reply.Bulk(key.bytes);
-    TakeRange(c, key, place, direction, EndRange(place, direction, 1), false);
+    TakeRange(c, key, place, direction, range, false);
     c.effect.Instead({NameOf(direction), key.bytes});
   });
   if (!replied) WaitForWords(c, keys, {.type = kType, .timeout_ms = *timeout});
