@@ -2,10 +2,12 @@
 // What commands share that take from the first of several keys that has anything: LMPOP and ZMPOP, and those that wait for it.
 
 #include <cstddef>
+#include <cstdint>
 #include <optional>
 
 #include "engine/command/blocking.h"
 #include "engine/command/typed_key.h"
+#include "engine/structs/listpack.h"
 
 namespace norn {
 
@@ -28,9 +30,11 @@ void WaitForWords(CommandContext& c, const KeyWords& words, KeyWait wait);
 // cannot end half way. `visit(add)` must call add(element) for each. Returns false if the error is
 // replied.
 template <typename Visit>
-bool TakeForElements(CommandContext& c, const ValuePlace& place, Visit&& visit) {
+bool TakeForElements(CommandContext& c, const KeyPlace& place, Visit&& visit) {
   constexpr uint64_t kFramingBytes = 32;  // with a score
-  if (place.UsedBytes() <= kSmallRequestBytes.value() / 8) return true;
+  const Object* const object = place.object();
+  const size_t value_bytes = object != nullptr ? object->EncodedBytesMax() : place.bytes().size();
+  if (value_bytes <= kSmallRequestBytes.value() / 8) return true;
   uint64_t bytes = 0;
   uint64_t count = 0;
   visit([&](const PackedValue& element) {
