@@ -258,6 +258,8 @@ class Player:
             reply = exchange(client, request, on_wait)
             self.trace.append(f"size {scale:g}: {reply}; peak {_mib(before[0].peak_growth_bytes())}")
             after = self._state(case)
+            if case.context == "snapshot" and not after.changes:  # a snapshot that has finished resets the counter
+                after.changes = state.changes
             is_changed = after != state
             if is_changed or case.copies:
                 self._fixture = None
