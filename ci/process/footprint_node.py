@@ -33,7 +33,7 @@ FREE_BYTES, FREE_BYTES_UNLIMITED = MB, 14 * MB
 SILENCE_S = 120
 END, ENDED = encode(["PING", "end-of-request"]), b"end-of-request\r\n"
 _ERROR = re.compile(rb"\n-([A-Z][A-Za-z]{2,} [ -~]{0,150})")  # unlikely in a binary value
-_REFUSAL = re.compile(r"\bOOM\b|not enough memory|waits for memory")
+_REFUSAL = re.compile(r"\bOOM\b|not enough memory|needs more memory|waits for memory")
 
 
 class Hang(Exception):
