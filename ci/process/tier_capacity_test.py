@@ -64,7 +64,7 @@ class Loads(ReplicationCase):
         flags = tier_flags(self, "8mb")
         with Server(flags, folder=self.folder, wait=False) as refused:
             self.assertEqual(refused.wait_exit(), 1)
-            (size,) = re.findall(r"No file was changed: raise tier-size to (\d+mb)$", refused.log(), re.MULTILINE)
+            size = re.findall(r"No file was changed: raise tier-size to (\d+mb)$", refused.log(), re.MULTILINE)[0]
         server = self.start({**flags, "tier-size": size})
         self.assertEqual((server.ask("DBSIZE"), server.ask("SET", "more", value(0))), (25_000, "OK"))
 
@@ -119,9 +119,9 @@ class Snapshots(ReplicationCase):
         self.assertTrue(holds(server, 7500))
 
     def test_many_threads_save_large_cold_values_within_the_limit(self) -> None:
-        server = self.serve({**tier_flags(self, "200mb"), "maxmemory": "32mb"}, threads=32)
+        server = self.serve({**tier_flags(self, "200mb"), "maxmemory": "32mb", "rdbcompression": "no"}, threads=32)
         self.assertEqual({server.ask("SET", f"k{number}", value(number, 900_000)) for number in range(150)}, {"OK"})
-        self.assertEqual(server.ask("SAVE"), "OK")
+        self.assertEqual(run_all(server, [["SAVE"]]), ["OK"])
         self.assertLess(peak_bytes(server), MEMORY_LIMIT)
 
 

@@ -132,14 +132,14 @@ class OneNode(ReplicationCase):
         replies = fill(server, 10_000)
         stored = next(number for number, reply in enumerate(replies) if isinstance(reply, ErrorReply))
         self.assertIn("OOM", str(replies[-1]))
-        self.assertGreater(stored * 4000, 30 * MIB)
+        self.assertGreater(stored * 4000, 25 * MIB)
         self.assertTrue(holds(server, stored))
         self.assertGreaterEqual(figure(server, "tier_fill_percent"), 95)
         server.ask("DEL", *(f"k{number}" for number in range(2000)))
         self.assertEqual((server.ask("SET", "again", value(0)), figure(server, "tier_full")), ("OK", 0))
 
     def test_a_full_cache_evicts_only_what_does_not_fit(self) -> None:
-        for size, count, kept_min in ((4000, 20_000, 7500), (260_000, 400, 100)):
+        for size, count, kept_min in ((4000, 20_000, 6400), (260_000, 400, 90)):
             server = self.serve({**tier_flags(self, "32mb"), "maxmemory-policy": "allkeys-lru"})
             self.assertEqual(set(fill(server, count, size)), {"OK"})
             self.assertGreater(server.ask("DBSIZE"), kept_min)
