@@ -30,7 +30,7 @@ FLAGS = {"maxmemory": "75%", "tier-dir": ".", "tier-size": "400mb", "value-compr
 FILL_PERCENT = 85
 # The fill counts a value in memory at an upper bound, so the room that is left depends a little on which values are in memory.
 CAPACITY_LOSS_MAX = 0.03
-FILLER = random.Random(2).randbytes(20_000)
+FILLER_BYTES = 20_000
 BACKUP_BYTES_PER_S = 12e6
 CHANGES_PER_S = 500
 PATIENCE_S = 300
@@ -108,13 +108,13 @@ class Trial:
             assert time.monotonic() < began + PATIENCE_S, "an operation does not end"
 
     def room_bytes(self) -> int:
-        """Writes further strings until one is refused, and deletes them again."""
+        """Writes further strings until one is refused, and deletes them again. Equal ones would be compressed to nothing."""
         count = 0
-        while (replies := self.primary.run(["SET", f"filler:{count + more}", FILLER] for more in range(10))) == ["OK"] * 10:
+        while (replies := self.primary.run(["SET", f"filler:{count + more}", os.urandom(FILLER_BYTES)] for more in range(10))) == ["OK"] * 10:
             count += 10
         assert self.primary.field("tier_full") == "1", f"a node that is not full has refused a write: {replies}"
         self.write(["DEL", f"filler:{number}"] for number in range(count + 10))
-        return count * len(FILLER)
+        return count * FILLER_BYTES
 
     def check_capacity(self) -> None:
         room_bytes, capacity_bytes = self.room_bytes(), self.first_room_bytes * 100 // (100 - FILL_PERCENT)
