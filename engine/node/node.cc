@@ -251,8 +251,9 @@ void Node::MakeTier() {
   for (uint32_t partition = 0; partition < shard_count(); ++partition) {
     keyspace_pointers_[partition]->late_values().set_recount([this, partition] {
       ExecutorState& state = Here().state;
-      if (state.options().maxmemory == 0) return true;
+      if (state.options().maxmemory == 0 && !state.budget.on()) return true;
       ReturnRoom(state, partition);
+      if (state.options().maxmemory == 0) return DataMayGrow(state, 1);
       return state.memory->NodeBytes(env_.executor()) <= DataLimit(state);
     });
   }

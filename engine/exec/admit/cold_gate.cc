@@ -42,8 +42,9 @@ void ForEachColdEntry(const CommandSpec& spec, std::span<const std::string_view>
 class ColdFetch {
  public:
   explicit ColdFetch(ExecutorState& state) : state_(state), batch_(&state.tier->store()) {
-    if (state.budget.on() && state.options().maxmemory != 0)  // V9
-      bytes_max_ = std::min({bytes_max_, state.budget.budget_bytes / 8, DataLimit(state) / 8});
+    if (!state.budget.on()) return;
+    bytes_max_ = std::min(bytes_max_, state.budget.budget_bytes / 8);  // V9
+    if (state.options().maxmemory != 0) bytes_max_ = std::min(bytes_max_, DataLimit(state) / 8);
   }
 
   // Requires the locks of `partitions`. Returns false once the fetch takes no more values.
@@ -69,6 +70,7 @@ class ColdFetch {
         state_.memory->NodeBytes(executor) >= DataLimit(state_) / 16 * 17) {
       return;
     }
+    if (state_.options().maxmemory == 0 && !DataMayGrow(state_, bytes_)) return;
     NORN_COVER("tier_gate_reads");
     MemoryShare claim;
     const absl::Cleanup release = [&] {
@@ -91,7 +93,7 @@ class ColdFetch {
     if (!lock.TryTake(partition) && lock.TryCollect({partition}) != BusyWith::kNothing) return;
     NoteWork(1 + cold.ref.address().size_bytes() / 100);
     state_.keyspaces[partition]->db(cold.db).Install(key, cold.ref.address(), std::move(value));
-    if (state_.options().maxmemory != 0) ReturnRoom(state_, partition);
+    if (CountsWrites(state_)) ReturnRoom(state_, partition);
   }
 
   ExecutorState& state_;

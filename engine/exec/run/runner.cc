@@ -97,6 +97,27 @@ bool MayHaveEffects(const CommandSpec& spec) {
   return spec.placement != Placement::kHome && (!spec.Has(kAdmin) || spec.Has(kWrite));
 }
 
+// Adds a step's figures to those of its command, and replaces them by the sums. Returns true if the
+// step was the last.
+bool SumUpSteps(NextStep& next, Duration& took, size_t& reply_bytes) {
+  took = next.took = next.took + took;
+  reply_bytes = next.reply_bytes += reply_bytes;
+  return !next.asked;
+}
+
+// Keeps what `memory` has taken in a permit of its own while `handle` runs. A handler asks for its
+// own total (RequestBudget::Reach), which the earlier bytes must not satisfy.
+template <typename HandlerMemory>
+[[gnu::noinline]] void KeepAsideDuring(ExecutorState& state, HandlerMemory& memory,
+                                       absl::FunctionRef<void()> handle) {
+  MemoryPermit earlier(state);
+  if (memory.used() != 0) earlier.Force(memory.used());
+  memory.End();
+  memory.asked_bytes = 0;
+  handle();
+  memory.asked_bytes += earlier.bytes();
+}
+
 bool HasIndexes(const ExecutorState& state) {
   return __builtin_expect(state.indexes != nullptr && state.indexes->active(), 0);
 }
@@ -149,8 +170,11 @@ bool HasIndexes(const ExecutorState& state) {
   handler_memory_.context = &context;
   const absl::Cleanup forget_context = [this] { handler_memory_.context = nullptr; };
   const bool takes_first = may_retry && (state_.tier != nullptr || (writes && HasIndexes(state_)));
-  if (__builtin_expect(!takes_first, 1) || TakeForIndexesAndTier(context, command))
+  if (__builtin_expect(!takes_first, 1)) {
     Handle(context, command);
+  } else if (TakeForIndexesAndTier(context, command)) {
+    KeepAsideDuring(state_, handler_memory_, [&] { Handle(context, command); });
+  }
   const bool has_asked = __builtin_expect(handler_memory_.asked_bytes != 0, 0);
   if (has_asked && RetryWithRoom(command, context, reply_before, changes_before)) return;
   if (listened) Record(command, db, effect, changes_before);
@@ -163,11 +187,8 @@ bool HasIndexes(const ExecutorState& state) {
   // A command that blocks is counted when it ends.
   if (__builtin_expect(options_.key_wait != nullptr, 0) && options_.key_wait->asked) return;
   size_t reply_bytes = std::max(reply.out().whole_bytes(), reply_before) - reply_before;
-  if (NextStep* const next = options_.next_step; __builtin_expect(next != nullptr, 0)) {
-    took = next->took = next->took + took;
-    reply_bytes = next->reply_bytes += reply_bytes;
-    if (next->asked) return;
-  }
+  NextStep* const next = options_.next_step;
+  if (__builtin_expect(next != nullptr, 0) && !SumUpSteps(*next, took, reply_bytes)) return;
   Account(command, session, took, reply_bytes, reply);
   if (writes && __builtin_expect(CountsWrites(state_), 0))
     CountWrite(session.executing ? TouchedBy(command) : held);

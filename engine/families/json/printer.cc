@@ -103,11 +103,17 @@ void PrintLineEnd(const Format& format, size_t level, std::string* out) {
 
 namespace {
 
+// A string may be long, so it is asked for before it is printed, and so is its copy in the reply.
+void PrintScalarWithin(const Format& format, Value value, std::string* out) {
+  if (value.kind() != Kind::kString || MayGrow(format, *out, 2 * value.String().size()))
+    PrintScalar(value, out);
+}
+
 template <typename AfterItem>
 void PrintItems(Value value, const KeyTable& keys, const Format& format, std::string* out,
                 size_t level, AfterItem after_item) {
   if (!MayGrow(format, *out)) return;
-  if (!value.IsContainer()) return PrintScalar(value, out);
+  if (!value.IsContainer()) return PrintScalarWithin(format, value, out);
   const bool lines = !format.IsShortest();
   std::vector<Items> open;
   const auto begin = [&](Value container) {
@@ -137,7 +143,7 @@ void PrintItems(Value value, const KeyTable& keys, const Format& format, std::st
     if (first) {
       begin(item);
     } else {
-      PrintScalar(item, out);
+      PrintScalarWithin(format, item, out);
     }
     after_item();
   }

@@ -65,13 +65,14 @@ void TopKReserve(CommandContext& c) {
   if (c.DbFor(key).FindForWrite(key, c.moment)) return c.reply.Error("TopK: key already exists");
   const std::optional<TopK::Shape> shape = ReadShape(c);
   if (!shape) return;
-  // Make writes the leaders, and leaves the pages of the buckets untouched.
-  if (!TakeForData(c, uint64_t{shape->k} * sizeof(TopK::Leader))) return;
+  constexpr uint64_t kBucketBytes = 8;
+  constexpr uint64_t kBucketsMax = uint64_t{1} << 48;  // Make fails long before
+  const uint64_t buckets = std::min(uint64_t{shape->width} * shape->depth, kBucketsMax);
+  if (!TakeForData(c, uint64_t{shape->k} * sizeof(TopK::Leader) + buckets * kBucketBytes)) return;
   std::unique_ptr<TopK> top = TopK::Make(*shape);
   if (top == nullptr) {
     return c.reply.Error("ERR Insufficient memory to create topk data structure");
   }
-  if (!TakeForData(c, top->UsedBytes())) return;
   kTopKs.Store(c, key, {}, std::move(top));
   c.reply.Ok();
 }
