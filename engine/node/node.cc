@@ -253,7 +253,7 @@ void Node::MakeTier() {
       ExecutorState& state = Here().state;
       if (state.options().maxmemory == 0 && !state.budget.on()) return true;
       ReturnRoom(state, partition);
-      if (state.options().maxmemory == 0) return DataMayGrow(state, 1);
+      if (state.options().maxmemory == 0) return norn::DataMayGrow(state, 1);
       return state.memory->NodeBytes(env_.executor()) <= DataLimit(state);
     });
   }
