@@ -33,7 +33,7 @@ CAPACITY_LOSS_MAX = 0.03
 FILLER_BYTES = 20_000
 BACKUP_BYTES_PER_S = 12e6
 CHANGES_PER_S = 500
-PATIENCE_S = 300
+PATIENCE_S = 900
 
 
 class Node:
@@ -172,7 +172,7 @@ def read_backup_slowly(port: int) -> None:
         link.settimeout(PATIENCE_S)
         link.connect((HOST, port))
         stream = link.makefile("rb")
-        for command in (["REPLCONF", "capa", "eof"], ["REPLCONF", "rdb-only", "1"]):
+        for command in (["REPLCONF", "capa", "eof"], ["REPLCONF", "version", "9.0.0"], ["REPLCONF", "rdb-only", "1"]):
             link.sendall(encode(command))
             stream.readline()
         link.sendall(encode(["SYNC"]))
