@@ -112,7 +112,9 @@ class Trial:
         count = 0
         while (replies := self.primary.run(["SET", f"filler:{count + more}", os.urandom(FILLER_BYTES)] for more in range(10))) == ["OK"] * 10:
             count += 10
-        assert self.primary.field("tier_full") == "1", f"a node that is not full has refused a write: {replies}"
+        # Values may have moved since the refusal, and their records are shorter than their bounds.
+        fill_percent = int(self.primary.field("tier_fill_percent"))
+        assert fill_percent >= 99, f"a node has refused a write at a fill of {fill_percent}%: {replies}"
         self.write(["DEL", f"filler:{number}"] for number in range(count + 10))
         return count * FILLER_BYTES
 

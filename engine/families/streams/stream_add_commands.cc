@@ -279,8 +279,8 @@ void XAdd(CommandContext& c) {
   }
   if (RepliesToDuplicate(c, *words, place)) return;
   // The record of the message is looked up and stored as further copies.
-  if (!words->producer.empty() && !TakeForData(c, words->producer.size() + words->message.size()))
-    return;
+  const size_t record_bytes = words->producer.size() + words->message.size();
+  if (record_bytes != 0 && !TakeForData(c, record_bytes, record_bytes)) return;
   std::optional<Stream> none;
   const Stream& before = *found ? StreamOf(**found) : none.emplace();
   if (before.last_id() == kStreamIdMax) {

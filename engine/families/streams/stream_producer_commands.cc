@@ -85,7 +85,8 @@ void XIdmpRecord(CommandContext& c) {
   const StreamProducers::Record record{c.word(2), c.word(3), *id};
   if (record.producer.empty()) return c.reply.Error("ERR producer ID must be non-empty");
   if (record.message.empty()) return c.reply.Error("ERR idempotent ID must be non-empty");
-  if (!TakeForData(c, record.producer.size() + record.message.size())) return;
+  const size_t record_bytes = record.producer.size() + record.message.size();
+  if (!TakeForData(c, record_bytes, record_bytes)) return;
   // A log of Redis also has records of entries that were trimmed.
   if (!c.session.from_primary) {
     const Stream& stream = StreamOf(*place->found());
