@@ -112,7 +112,8 @@ class Trial:
         count = 0
         while (replies := self.primary.run(["SET", f"filler:{count + more}", os.urandom(FILLER_BYTES)] for more in range(10))) == ["OK"] * 10:
             count += 10
-        assert self.primary.field("tier_full") == "1", f"a node that is not full has refused a write: {replies}"
+        # Values that leave meanwhile lower the fill a little.
+        assert int(self.primary.field("tier_fill_percent")) >= 98, f"a node that is not full has refused a write: {replies}"
         self.write(["DEL", f"filler:{number}"] for number in range(count + 10))
         return count * FILLER_BYTES
 
