@@ -50,7 +50,7 @@ bool FollowNames(const Document& document, std::string_view path, Found* found) 
 
 // Asks for the memory of parsing and storing the command's texts. False: the error is replied.
 bool TakeForTexts(CommandContext& c) {
-  constexpr uint64_t kCopiesWhileParsing = 4;
+  constexpr uint64_t kCopiesWhileParsing = 3;
   uint64_t bytes = 0;
   for (const std::string_view word : c.words) bytes += word.size();
   return bytes * kCopiesWhileParsing <= kSmallRequestBytes.value() ||
@@ -72,20 +72,6 @@ std::optional<DocumentKey> FindDocumentForWrite(CommandContext& c, size_t at) {
 
 size_t DepthMax(const CommandContext& c) {
   return c.session.from_primary ? kAnyDepth : static_cast<size_t>(c.options.json_max_path_limit);
-}
-
-bool TakeForTexts(CommandContext& c, uint64_t copies) {
-  constexpr uint64_t kMemberBytes = 40;
-  constexpr size_t kMemberTextBytesMin = 8;  // where most names differ
-  constexpr size_t kShortTextBytes = 4096;
-  uint64_t bytes = 0;
-  for (const std::string_view text : c.words) {
-    if (text.size() <= kShortTextBytes) continue;
-    const auto colons = static_cast<size_t>(std::ranges::count(text, ':'));
-    bytes +=
-        copies * text.size() + kMemberBytes * std::min(colons, text.size() / kMemberTextBytesMin);
-  }
-  return bytes == 0 || TakeForData(c, 0, bytes);
 }
 
 bool IsTooLarge(const CommandContext& c, size_t bytes) {

@@ -36,9 +36,6 @@ inline bool IsRootText(std::string_view path) { return path == "." || path == "$
 
 // Of containers in one another. What a primary or the log says is taken as it is.
 size_t DepthMax(const CommandContext& c);
-// Asks for `copies` of the JSON texts in the arguments, beside those of the request's own permit, and
-// for the names of their members. Returns false if the error is replied.
-bool TakeForTexts(CommandContext& c, uint64_t copies);
 // Whether a client may not make a document of so many bytes.
 bool IsTooLarge(const CommandContext& c, size_t bytes);
 // Whether a client may not put a value of so many bytes at so many places.

@@ -60,7 +60,7 @@ ErrorText ReadValues(CommandContext& c, size_t first, const Targets& targets, Do
 void InsertValues(CommandContext& c, size_t first, std::string_view event,
                   absl::FunctionRef<std::optional<int64_t>(int64_t size)> index_in) {
   const std::optional<Targets> targets = FindTargets(c, c.word(2), kWantedArray);
-  if (!targets || !TakeForTexts(c, 1)) return;
+  if (!targets) return;
   std::vector<int64_t> sizes(targets->places.size());
   ErrorText error;
   const bool inserted = Change(c, targets->key, event, [&](Document& document) {

@@ -270,7 +270,7 @@ void StrAppend(CommandContext& c) {
   if (c.count() > 4) return ReplyWrongArity(c);
   const std::optional<Targets> targets =
       FindTargets(c, c.count() == 4 ? c.word(2) : ".", kWantedString);
-  if (!targets || !TakeForTexts(c, 1)) return;
+  if (!targets) return;
   std::vector<int64_t> lengths(targets->places.size());
   ErrorText error;
   Change(c, targets->key, "json.strappend", [&](Document& document) {

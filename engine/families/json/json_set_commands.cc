@@ -289,7 +289,7 @@ void Set(CommandContext& c) {
   const std::string_view text = rounded ? *rounded : c.word(3);
   if (!options.done()) return c.count() > 5 ? ReplyWrongArity(c) : c.reply.Error(kCommandSyntax);
   const std::optional<DocumentKey> key = FindDocumentForWrite(c, 1);
-  if (!key || !TakeForTexts(c, 0)) return;
+  if (!key) return;
   const bool is_new = key->document == nullptr;
   SetResult result;
   if (!IsRootText(c.word(2))) {
@@ -318,7 +318,6 @@ void Set(CommandContext& c) {
 void MSet(CommandContext& c) {
   if (RanAsInRedis(c)) return;
   if (c.count() % 3 != 1) return ReplyWrongArity(c);
-  if (!TakeForTexts(c, 0)) return;
   // What is wrong with any is found before the first is set, as far as it does not depend on another. A primary has judged already.
   std::vector<std::unique_ptr<Document>> documents(c.count());
   for (size_t i = 1; i < c.count(); i += 3) {
@@ -362,7 +361,6 @@ void Merge(CommandContext& c) {
   const std::optional<DocumentKey> key = FindDocumentForWrite(c, 1);
   if (!key) return;
   if (key->document == nullptr && !IsRootText(c.word(2))) return c.reply.Error(kNewKeyNotRoot);
-  if (!TakeForTexts(c, 2)) return;
   ErrorText error;
   const std::unique_ptr<Document> patch = MakeDocument(c, c.word(3), &error);
   if (patch == nullptr) return c.reply.Error(error);
