@@ -146,7 +146,9 @@ class Clients(LimitedCase):
             self.assertRegex(str(wire.run("SET", "key", NOISE * 20)), "^OOM the request or transaction has")
         with server.wire() as wire:
             wire.send(encode(["MULTI"]) + encode(["SET", "key", NOISE[:MB]]) * 80 + encode(["EXEC"]))
-            self.assertIn(b"+QUEUED\r\n-OOM the request or transaction has", wire.read_until_closed())
+            replies = b"".join(wire.read_raw() for _ in range(82))
+            self.assertRegex(replies, rb"(?s)\+QUEUED\r\n-OOM the command needs more memory.*-EXECABORT")
+            self.assertEqual(wire.run("PING"), "PONG")
         self.assertEqual(server.ask("DBSIZE"), 0)
 
     def test_a_refusal_below_maxmemory_names_the_limit(self) -> None:

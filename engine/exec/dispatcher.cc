@@ -66,6 +66,20 @@ bool MaySendMessages(const CommandSpec& spec) {
          spec.placement == Placement::kScript;
 }
 
+// Tells whether the transaction can still run with this command. The margin for one more such
+// command ends it here, with an error, before the limit of its input would close the connection.
+bool FitsQueue(const CommandRef& command, const Session& session, ExecutorState& state) {
+  constexpr uint64_t kShortQueueBytes = 64 * 1024;
+  const Transaction& transaction = session.transaction;
+  if (!state.budget.on() || session.from_primary || transaction.queued_bytes <= kShortQueueBytes)
+    return true;
+  const uint64_t bytes = transaction.queued_bytes + 2 * command.request_bytes + kShortQueueBytes;
+  const uint64_t args =
+      transaction.queued_args + transaction.queued_args / 16 + 2 * command.word_count;
+  const uint64_t needed_bytes = bytes + args * kQueuedArgBytes + RequestCost(state, bytes, args);
+  return needed_bytes <= state.budget.free_bytes / 2 || FitsAtRest(state, needed_bytes);
+}
+
 }  // namespace
 
 Dispatcher::Dispatcher(ExecutorState& state) : state_(state) {}
@@ -323,6 +337,9 @@ bool Dispatcher::MayQueue(const CommandRef& command, Session& session, ReplyWrit
   Refusal refusal;
   if (spec.place != nullptr && spec.PlacementOf(command.Words()) == Placement::kHome) {
     refusal.text = NotInTransaction(spec);  // it would wait for locks that EXEC holds
+  } else if (!FitsQueue(command, session, state_)) {
+    ++state_.stats.requests_rejected_memory;
+    refusal.text = kNoRoomInProcess;
   } else if (const bool asks_memory = spec.Has(kDenyOom) && !HasRoomToSpare(state_);
              asks_slot || asks_memory) {
     const std::vector<uint32_t> partitions = PartitionsOf(command, state_.view());

@@ -7,6 +7,7 @@
 #include "absl/cleanup/cleanup.h"
 #include "engine/base/check.h"
 #include "engine/command/usage_control.h"
+#include "engine/config/budget_plan.h"
 #include "engine/exec/indexes/index_service.h"
 #include "engine/exec/memory/memory_budget.h"
 #include "engine/exec/memory/tier_account.h"
@@ -298,7 +299,9 @@ NodeStats NodeStatistics::Gather(Looks looks, bool details) {
     sum.budget_used_bytes = states_[0]->budget.on() ? BufferBytes(*states_[0]) : 0;
     sum.asked_peak_bytes = AskedMemoryPeak(*states_[0]);
     sum.process_bytes = MeasureProcess(*states_[0]);
-    sum.data_limit_bytes = DataLimit(*states_[0]);
+    const bool has_only_limit = states_[0]->options().maxmemory == 0 && states_[0]->budget.on();
+    sum.data_limit_bytes =
+        has_only_limit ? config::DataCapacity(states_[0]->options()) : DataLimit(*states_[0]);
     sum.snapshot_buffer_bytes = buffers.sum(BufferKind::kSentSnapshot).Load(env_.executor()) +
                                 buffers.sum(BufferKind::kSavedSnapshot).Load(env_.executor());
     sum.data_dropped = persistence_.data_dropped();

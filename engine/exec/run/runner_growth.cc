@@ -30,6 +30,18 @@ bool AddsData(const CommandSpec& spec, const Session& session) {
   return (FlagsWithQueue(spec, session) & kDenyOom) != 0 && !session.from_primary;
 }
 
+uint64_t CostOfRegistrations(const CommandSpec& spec, uint64_t bytes, uint64_t args) {
+  // A registration is a watched key, a subscription, a wait for a key, a rule or a definition. It
+  // takes more than a stored element, and keeps its name in several places.
+  constexpr uint64_t kRegistrationBytes = 352;
+  constexpr uint64_t kCopiesOfName = 5;
+  const bool only_names_data = spec.placement == Placement::kKeys ||
+                               spec.placement == Placement::kScript ||
+                               spec.placement == Placement::kChannel;
+  if (only_names_data && !spec.Has(kBlocking)) return 0;
+  return (spec.Has(kHearsPatterns) ? 2 : 1) * kRegistrationBytes * args + kCopiesOfName * bytes;
+}
+
 // Tells whether debug-refuse-permits refuses this request for memory.
 bool DrawsRefusal(ExecutorState& state, const CommandSpec& spec, const Session& session) {
   const auto odds = static_cast<uint64_t>(state.options().debug_refuse_permits);
@@ -44,20 +56,16 @@ bool DrawsRefusal(ExecutorState& state, const CommandSpec& spec, const Session& 
 
 [[gnu::noinline]] uint64_t Runner::CostOfRequest(const CommandRef& command,
                                                  const Session& session) const {
-  // A registration is a watched key, a subscription, a wait for a key, a rule or a definition. It
-  // takes more than a stored element, and keeps its name in several places.
-  constexpr uint64_t kRegistrationBytes = 352;
-  constexpr uint64_t kCopiesOfName = 5;
   const CommandSpec& spec = *command.spec;
   if (session.from_primary || IsQueued(spec, session)) return 0;
   uint64_t bytes = RequestCost(state_, command.request_bytes, command.word_count);
+  bytes += CostOfRegistrations(spec, command.request_bytes, command.word_count);
   if (spec.Has(kRunsMulti)) {
     bytes += RequestCost(state_, session.transaction.queued_bytes, session.transaction.queued_args);
-  } else if (spec.Has(kBlocking) ||
-             (spec.placement != Placement::kKeys && spec.placement != Placement::kScript &&
-              spec.placement != Placement::kChannel)) {
-    bytes += (spec.Has(kHearsPatterns) ? 2 : 1) * kRegistrationBytes * command.word_count +
-             kCopiesOfName * command.request_bytes;
+    for (const QueuedCommand& queued : session.transaction.queue) {
+      if (!queued.spec->Has(kBlocking))  // it cannot wait in a transaction
+        bytes += CostOfRegistrations(*queued.spec, queued.bytes, queued.words.size());
+    }
   }
   const bool is_drawn = state_.options().debug_refuse_permits != 0 && AddsData(spec, session);
   return is_drawn || bytes > std::max(state_.budget.step_bytes, kSmallRequestBytes.value()) ? bytes

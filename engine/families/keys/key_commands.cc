@@ -8,6 +8,8 @@
 #include "engine/command/arguments.h"
 #include "engine/command/command_budget.h"
 #include "engine/command/node_control.h"
+#include "engine/families/json/path_value.h"
+#include "engine/families/json/printer.h"
 #include "engine/families/keys/key_handlers.h"
 #include "engine/families/keys/restored_value.h"
 #include "engine/families/linked_keys.h"
@@ -216,6 +218,19 @@ std::optional<MigrateOptions> ReadMigrateOptions(CommandContext& c) {
   return options;
 }
 
+// Returns the memory of a value's payload, and of its copy in the reply.
+uint64_t BytesToDump(const Entry& entry) {
+  constexpr size_t kPartBytes = 4096;
+  const json::Document* const document = json::DocumentOf(entry);
+  if (document == nullptr || document->UsedBytes() <= kPartBytes)
+    return 2 * entry.PlainOutsideBytes();
+  // A document is printed first. Its text repeats the names that its memory has only once.
+  uint64_t text_bytes = 0;
+  json::PrintInParts(document->root(), document->keys(), kPartBytes,
+                     [&](std::string_view part) { text_bytes += part.size(); });
+  return 3 * text_bytes;
+}
+
 }  // namespace
 
 void Del(CommandContext& c) { Delete(c); }
@@ -293,8 +308,7 @@ void Dump(CommandContext& c) {
   const Key key = c.KeyAt(1);
   const EntryRef found = c.DbFor(key).Find(key, c.moment);
   if (!found) return c.reply.Null();
-  // The reply is a copy of the payload.
-  if (!c.memory.Take(2 * found->PlainOutsideBytes())) return c.reply.Error(c.memory.error());
+  if (!c.memory.Take(BytesToDump(*found))) return c.reply.Error(c.memory.error());
   ByteBuffer payload;
   persist::AppendDumpPayload(*found, persist::RdbEncodeOptionsOf(c.options, c.moment.now_ms),
                              payload);

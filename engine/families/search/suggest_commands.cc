@@ -5,6 +5,7 @@
 #include <cmath>
 #include <utility>
 
+#include "engine/command/command_budget.h"
 #include "engine/command/typed_key.h"
 #include "engine/families/search/index_access.h"
 #include "engine/families/search/search_handlers.h"
@@ -55,7 +56,7 @@ void FtSugAdd(CommandContext& c) {
   const Key key = c.KeyAt(1);
   const EntryRef found = c.DbFor(key).FindForWrite(key, c.moment);
   const std::optional<const Suggestions*> before = kSuggestionKeys.FindOrReply(c, found);
-  if (!before) return;
+  if (!before || (payload && !TakeForData(c, payload->size(), payload->size()))) return;
   const Completions::Entry* const old = found ? (*before)->completions.Find(entry.text) : nullptr;
   entry.weight += increments && old != nullptr ? old->weight : 0;
   entry.payload = payload ? std::string(*payload) : old != nullptr ? old->payload : "";

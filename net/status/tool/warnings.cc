@@ -56,8 +56,9 @@ bool FailsToPersist(const Subject& s) {
 }
 
 bool IsFull(const Subject& s) {
-  const int64_t limit = s.report.Number("maxmemory");
-  return limit > 0 && s.report.Text("maxmemory_policy") == "noeviction" &&
+  const int64_t maxmemory = s.report.Number("maxmemory");
+  const int64_t limit = maxmemory > 0 ? maxmemory : s.report.Number("maxmemory_effective");
+  return limit > 0 && (maxmemory <= 0 || s.report.Text("maxmemory_policy") == "noeviction") &&
          s.report.Number("used_memory") - s.report.Number("mem_not_counted_for_evict") >=
              limit - limit / 50;
 }
@@ -159,7 +160,7 @@ constexpr Warning kWarnings[] = {
     {Severity::kDegraded, "single-copy", "No replica confirms the writes of", "Start or add a replica.", [](const Subject& s) { return s.report.Text("sync_state") == "ok" && s.report.Text("sync_replicas") == "0" && s.has_replicas; }},
     {Severity::kDegraded, "no-aof", "The AOF could not be created, so a crash loses the writes since the last snapshot, on", "Make room for two more snapshots in the data directory, and let the node write there. It tries again by itself, and its log names the cause. CONFIG SET appendonly no accepts the loss.", LacksAof},
     {Severity::kDegraded, "persistence", "Snapshots or the log cannot be written on", "The node's log names the cause.", FailsToPersist},
-    {Severity::kDegraded, "memory-full", "Memory is full, and noeviction refuses new data, on", "Delete keys, or raise maxmemory.", IsFull},
+    {Severity::kDegraded, "memory-full", "Memory is full, and noeviction refuses new data, on", "Delete keys, or raise maxmemory, tier-size or the memory limit.", IsFull},
     {Severity::kDegraded, "compression-needed", "The primary's data does not fit without value-compression on", "Set value-compression yes there and restart it, or give it more memory.", NeedsCompression},
     {Severity::kDegraded, "tier-needed", "The primary's data does not fit without tier-dir on", "Set tier-dir there and restart it, or give it more memory.", NeedsTier},
     {Severity::kDegraded, "tier-failing", "Values cannot be written to the SSD on", "Free or repair the disk of tier-dir. The node's log names the cause.", [](const Subject& s) { return s.report.Number("tier_write_failing") == 1; }},
