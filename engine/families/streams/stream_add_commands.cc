@@ -280,7 +280,7 @@ void XAdd(CommandContext& c) {
   if (RepliesToDuplicate(c, *words, place)) return;
   // The record of the message is looked up and stored as further copies.
   const size_t record_bytes = words->producer.size() + words->message.size();
-  if (record_bytes != 0 && !TakeForData(c, record_bytes, record_bytes)) return;
+  if (record_bytes != 0 && !TakeForData(c, record_bytes, 2 * record_bytes)) return;
   std::optional<Stream> none;
   const Stream& before = *found ? StreamOf(**found) : none.emplace();
   if (before.last_id() == kStreamIdMax) {

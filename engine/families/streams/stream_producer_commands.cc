@@ -86,7 +86,7 @@ void XIdmpRecord(CommandContext& c) {
   if (record.producer.empty()) return c.reply.Error("ERR producer ID must be non-empty");
   if (record.message.empty()) return c.reply.Error("ERR idempotent ID must be non-empty");
   const size_t record_bytes = record.producer.size() + record.message.size();
-  if (!TakeForData(c, record_bytes, record_bytes)) return;
+  if (!TakeForData(c, record_bytes, 2 * record_bytes)) return;
   // A log of Redis also has records of entries that were trimmed.
   if (!c.session.from_primary) {
     const Stream& stream = StreamOf(*place->found());
