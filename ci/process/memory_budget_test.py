@@ -86,12 +86,16 @@ class Clients(ReplicationCase):
 
     def test_requests_and_transactions_are_bounded(self):
         server = self.serve(LIMITED)
-        for count, (head, piece) in enumerate([(encode(["MULTI"]), encode(["SET", "key", VALUE])),
-                                               (b"*3\r\n$3\r\nSET\r\n$3\r\nkey\r\n$%d\r\n" % (100 * MB), VALUE)], 1):
-            with server.wire() as wire:
-                wire.send(head)
-                send_until_closed(wire, piece, 90 * MB)
-                wait_for(lambda count=count: disconnections(server) == count, "the client is disconnected")
+        with server.wire() as wire:
+            wire.run("MULTI")
+            count = 90 * MB // len(VALUE)
+            wire.send(encode(["SET", "key", VALUE]) * count)
+            self.assertEqual({wire.read_raw()[:4] for _ in range(count)}, {b"+QUE", b"-OOM"})
+            self.assertRegex(str(wire.run("EXEC")), "^EXECABORT")
+        with server.wire() as wire:
+            wire.send(b"*3\r\n$3\r\nSET\r\n$3\r\nkey\r\n$%d\r\n" % (100 * MB))
+            send_until_closed(wire, VALUE, 90 * MB)
+            wait_for(lambda: disconnections(server) == 1, "the client is disconnected")
         self.assertEqual(server.ask("SET", "key", "x" * (10 * MB)), "OK", "an empty node lends what maxmemory leaves")
 
     def test_one_command_cannot_exceed_the_limit(self):

@@ -3,6 +3,8 @@
 #include <charconv>
 #include <vector>
 
+#include "engine/families/json/printed_value.h"
+
 namespace norn::json {
 namespace {
 
@@ -165,6 +167,14 @@ void PrintInParts(Value value, const KeyTable& keys, size_t part_bytes,
     part.clear();
   });
   take(part);
+}
+
+uint64_t PrintedBytesOf(const Document& document) {
+  constexpr size_t kPieceBytes = 4096;
+  uint64_t bytes = 0;
+  PrintInParts(document.root(), document.keys(), kPieceBytes,
+               [&](std::string_view part) { bytes += part.size(); });
+  return bytes;
 }
 
 }  // namespace norn::json

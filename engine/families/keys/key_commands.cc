@@ -9,7 +9,7 @@
 #include "engine/command/command_budget.h"
 #include "engine/command/node_control.h"
 #include "engine/families/json/path_value.h"
-#include "engine/families/json/printer.h"
+#include "engine/families/json/printed_value.h"
 #include "engine/families/keys/key_handlers.h"
 #include "engine/families/keys/restored_value.h"
 #include "engine/families/linked_keys.h"
@@ -220,15 +220,12 @@ std::optional<MigrateOptions> ReadMigrateOptions(CommandContext& c) {
 
 // Returns the memory of a value's payload, and of its copy in the reply.
 uint64_t BytesToDump(const Entry& entry) {
-  constexpr size_t kPartBytes = 4096;
+  constexpr size_t kSmallDocumentBytes = 4096;
   const json::Document* const document = json::DocumentOf(entry);
-  if (document == nullptr || document->UsedBytes() <= kPartBytes)
+  if (document == nullptr || document->UsedBytes() <= kSmallDocumentBytes)
     return 2 * entry.PlainOutsideBytes();
   // A document is printed first. Its text repeats the names that its memory has only once.
-  uint64_t text_bytes = 0;
-  json::PrintInParts(document->root(), document->keys(), kPartBytes,
-                     [&](std::string_view part) { text_bytes += part.size(); });
-  return 3 * text_bytes;
+  return 3 * json::PrintedBytesOf(*document);
 }
 
 }  // namespace
