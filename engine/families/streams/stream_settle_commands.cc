@@ -13,6 +13,7 @@
 #include "engine/families/streams/stream_erasure.h"
 #include "engine/families/streams/stream_handlers.h"
 #include "engine/families/streams/stream_notes.h"
+#include "engine/families/streams/stream_repeat.h"
 #include "engine/families/streams/stream_words.h"
 
 namespace norn::handlers {
@@ -189,7 +190,7 @@ void XNack(CommandContext& c) {
   if (!found) return;
   if (found->group == nullptr) return ReplyNoSuchGroup(c, key.bytes, c.word(2));
   const std::optional<NackArgs> args = ReadNackArgs(c);
-  if (!args) return;
+  if (!args || !TakeForClaims(c, args->ids.size(), key.bytes.size() + c.word(2).size())) return;
   KeyPlace place = PlaceOf(c, key, found->entry, kStreamType);
   const PropagatedNotes notes(c, key.bytes);
   size_t released = 0;

@@ -408,7 +408,13 @@ absl::Status SnapshotWriter::BeginParts(const std::shared_ptr<Run>& run,
 
 // A log that is made of commands has them in that form.
 void SnapshotWriter::AddLibraries(const Run& run, SnapshotFormat format, ByteBuffer* head) {
-  for (const auto& [name, library] : states_[0]->scripts->libraries().libraries()) {
+  const auto& libraries = states_[0]->scripts->libraries().libraries();
+  constexpr size_t kFramingBytes = 64;
+  size_t bytes = 0;
+  for (const auto& [name, library] : libraries) bytes += library->code.size() + kFramingBytes;
+  // A buffer that grows step by step would exist twice.
+  if (bytes != 0 && format == SnapshotFormat::kRdb) head->Reserve(bytes);
+  for (const auto& [name, library] : libraries) {
     if (format == SnapshotFormat::kRdb) {
       run.encoders[0].Function(library->code, *head);
     } else {
