@@ -17,7 +17,7 @@ namespace {
 // fiber-stack-size, client-output-buffer-ceiling, rdb-write-version, bf.bloom-redis-format, module-replies, metrics-port, metrics-bind,
 // five of synchronous replication, six of search, seven of time series, 23 of endpoints, Sentinel, secrets and seeds, and 15 of Valkey 9.2.
 constexpr size_t kVisibleNames = 376;
-constexpr size_t kHiddenNames = 20;
+constexpr size_t kHiddenNames = 21;
 
 // The words of a file for what CONFIG GET prints.
 std::vector<std::string> FileWords(const Row& row, const std::string& value) {
