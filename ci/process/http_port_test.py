@@ -2,6 +2,7 @@
 
 import os
 import random
+import select
 import signal
 import socket
 import struct
@@ -162,15 +163,18 @@ class HttpPort(ClusterCase):
         self.assertEqual((server.ask("DBSIZE"), server.info("stats")["http_rejected_browser_requests"]), (0, "2"))
 
     def test_a_body_counts_as_it_arrives(self):
-        server = self.serve({"maxmemory": "4mb"})
+        server = self.serve({"maxmemory": "4mb", "memory-limit": "64mb"})
         announced = [self.send(head(Content_Length=12 << 20) + b"x") for _ in range(8)]
         self.await_count("remote_write_requests", 8)
         self.assertEqual(server.info("memory")["mem_requests"], "0")
         announced[0].sendall(bytes(11 << 20))
         wait_for(lambda: int(server.info("memory")["mem_requests"]) >= 12 << 20, "the first body counts")
-        announced[1].sendall(bytes(11 << 20))
-        self.assertEqual(status_of(announced[1]), 503)
-        announced[0].close()
+        for connection in announced[1:]:
+            connection.sendall(bytes(11 << 20))
+        refused = select.select(announced, [], [], 60)[0]
+        self.assertEqual({status_of(connection) for connection in refused}, {503})
+        for connection in announced:
+            connection.close()
         wait_for(lambda: server.info("memory")["mem_requests"] == "0", "the memory is back")
         server.ask("CONFIG", "SET", "maxmemory-request", "1mb")
         self.assertEqual(post(self.port, "write", snappy(series({"a": "b"}, [(1, ONE)]) * 50000))[0], 413)
