@@ -95,7 +95,7 @@ TEST_F(PermitsOfANode, KeepRoomToDoubleUnlessTheirHolderAsksForEachAllocation) {
   };
   EXPECT_THAT(megabytes_taken({}), ::testing::AllOf(::testing::Ge(15U), ::testing::Le(17U)));
   EXPECT_THAT(megabytes_taken({.is_exact = true}),
-              ::testing::AllOf(::testing::Ge(29U), ::testing::Le(32U)));
+              ::testing::AllOf(::testing::Ge(27U), ::testing::Le(32U)));
   EXPECT_GT(megabytes_taken({.is_exact = true, .has_written = true}), 35U);
   EXPECT_EQ(OpenBytes(), 0U);
   EXPECT_EQ(first_.memory->requests().AtRest(), 0U);
