@@ -1,4 +1,5 @@
 #include "engine/command/command_budget.h"
+#include "engine/command/node_control.h"
 #include "engine/command/replies.h"
 #include "engine/command/script_control.h"
 #include "engine/families/scripting/compile_cost.h"
