@@ -87,6 +87,17 @@ void ReplyDenials(CommandContext& c, size_t count) {
   }
 }
 
+// Asks for the selectors among the rules, each of which has its own set of commands. Returns false
+// if the error is replied.
+bool TakeForSelectors(CommandContext& c) {
+  constexpr uint64_t kSelectorBytes = 1024;
+  uint64_t bytes = 0;
+  for (const std::string_view rule : c.words) bytes += rule.starts_with('(') ? kSelectorBytes : 0;
+  if (c.memory.Take(bytes)) return true;
+  c.reply.Error(c.memory.error());
+  return false;
+}
+
 }  // namespace
 
 bool IsSecretOfAcl(std::span<const std::string_view>, size_t at) { return at >= 2; }
@@ -194,6 +205,7 @@ void AclList(CommandContext& c) {
 }
 
 void AclSetRole(CommandContext& c) {
+  if (!TakeForSelectors(c)) return;
   const acl::Roles& roles = c.node.access().roles();
   acl::Roles changed;
   if (const auto known = roles.find(c.word(2)); known != roles.end()) changed.insert(*known);
@@ -292,6 +304,7 @@ void AclSetUser(CommandContext& c) {
   if (!acl::IsUserName(c.word(2))) {
     return c.reply.Error("ERR Usernames can't contain spaces or null characters");
   }
+  if (!TakeForSelectors(c)) return;
   // A known user can always be changed, so that access can be revoked on a full node.
   if (acl::Find(c.node.access().users(), c.word(2)) == nullptr && !c.node.DataMayGrow(0))
     return c.reply.Error(kNoRoomInProcess);
