@@ -1,5 +1,6 @@
 """A full cache evicts for large data that it will store, and its writers do not wait for copies or distant replicas."""
 
+import itertools
 import os
 import random
 import tempfile
@@ -12,8 +13,9 @@ from memory_relief_test import FULL, LIMIT, LimitedCase, number
 from replication import ReplicationCase, full_syncs, linked
 from wire import Wire, encode
 
-# A command may take about 25 MiB without an eviction.
+# A command may take about 32 MiB without an eviction, or about 18 MiB with TIGHT.
 CACHE = {"memory-limit": "96mb", "maxmemory": "48mb", "maxmemory-policy": "allkeys-random"}
+TIGHT = {"memory-limit": "80mb"}
 FEED = "for n = 1, ARGV[1] do redis.call('SET', 'feed:' .. n, ARGV[2]) end return redis.call('GET', 'read')"
 
 
@@ -50,17 +52,17 @@ class Growth(ReplicationCase):
         self.assertEqual(server.ask("SET", "large", NOISE * 4), "OK")
 
     def test_a_volatile_policy_counts_only_keys_with_a_ttl(self) -> None:
-        server = self.serve({**CACHE, "maxmemory-policy": "volatile-lru"})
-        pipeline(server.port, values("string", 10_000, 24 * MB, "lasting"))
-        pipeline(server.port, ([*command, "EX", 1000] for command in values("string", 10_000, 24 * MB, "expiring")))
+        server = self.serve({**CACHE, **TIGHT, "maxmemory-policy": "volatile-lru"})
+        pipeline(server.port, values("string", 10_000, 18 * MB, "lasting"))
+        pipeline(server.port, ([*command, "EX", 1000] for command in values("string", 10_000, 30 * MB, "expiring")))
         keys = server.ask("DBSIZE")
-        self.assertRegex(str(server.ask("SETRANGE", "large", 32 * MB, "x")), "^OOM ")
+        self.assertRegex(str(server.ask("SETRANGE", "large", 36 * MB, "x")), "^OOM ")
         self.assertGreater(server.ask("DBSIZE"), keys - 10)
-        self.assertEqual(server.ask("SETRANGE", "large", 14 * MB, "x"), 14 * MB + 1)
-        self.assertEqual(len(server.ask("KEYS", "lasting:*")), 24 * MB // 10_000)
+        self.assertEqual(server.ask("SETRANGE", "large", 24 * MB, "x"), 24 * MB + 1)
+        self.assertEqual(len(server.ask("KEYS", "lasting:*")), 18 * MB // 10_000)
 
     def test_a_transaction_keeps_its_keys_and_its_replica_equal(self) -> None:
-        server, replica = self.full(), self.serve()
+        server, replica = self.full(TIGHT), self.serve()
         self.attach(replica, server.port)
         with server.wire() as wire:
             names = wire.run("SCAN", 0, "COUNT", 60)[1]
@@ -70,10 +72,10 @@ class Growth(ReplicationCase):
                 wire.run(*command)
             *replies, kept = wire.run("EXEC")
             self.assertEqual(replies, [30 * MB + 1, len(present) - 20, 0])
-            self.assertGreater(number(server, "evicted_keys"), 2000)
+            self.assertGreater(number(server, "evicted_keys"), 1000)
             # KEYS shows the watched keys without naming them, which would spare them too.
             self.assertEqual(set(present[:20]) - set(kept), set())
-        server.ask("CONFIG", "SET", "maxmemory", "0")  # a reply with the large value may exceed the budget
+        server.ask("CONFIG", "SET", "maxmemory", "0", "memory-limit", "1gb")  # a reply with the large value may exceed the budget
         self.assert_same(server, replica)
 
     def test_a_result_of_unknown_size_is_stored(self) -> None:
@@ -94,8 +96,10 @@ class Growth(ReplicationCase):
         self.assertRegex(str(server.ask("DUMP", "large")), "^OOM ")
         self.assertIn("not enough memory", str(server.ask("EVAL", "return #('x'):rep(6e7)", 0)))
         with server.wire() as wire:
-            wire.send(encode(["MULTI"]) + encode(["SET", "small", "x" * 10_000]) * 3000)
-            self.assertIn(b"+QUEUED\r\n-OOM ", wire.read_until_closed())
+            wire.send(encode(["MULTI"]) + encode(["SET", "small", "x" * 10_000]) * 3000 + encode(["EXEC"]))
+            kinds = [wire.read_raw().split()[0] for _ in range(3002)]
+            self.assertEqual([kind for kind, _ in itertools.groupby(kinds)][:3], [b"+OK", b"+QUEUED", b"-OOM"])
+            self.assertEqual(kinds[-1], b"-EXECABORT")
         self.assertEqual(server.ask("GET", "small"), b"1")
         self.assertGreater(server.ask("DBSIZE"), keys - 10)
 

@@ -17,6 +17,12 @@
 
 namespace norn {
 
+// Returns the memory for parsing a request of `bytes`: a JSON write holds three more copies of its texts. The request's permit
+// includes them, so that a cache does not evict for a request whose handler is then refused.
+inline uint64_t CostOfParsing(const CommandSpec& spec, uint64_t bytes) {
+  return spec.Has(kDenyOom) && spec.group == "json" ? 3 * bytes : 0;
+}
+
 // A budget to which maxmemory-request applies too, for a command whose arguments can make it build
 // any amount: a query, a repeated draw. It allocates nothing while the command is small.
 class CommandBudget final : public RequestBudget {

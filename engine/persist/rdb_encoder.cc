@@ -55,9 +55,14 @@ void RdbEncoder::Aux(std::string_view key, std::string_view value, ByteBuffer& o
 }
 
 void RdbEncoder::Function(std::string_view code, ByteBuffer& out) const {
+  BeginFunction(code.size(), out);
+  out.Append(code);
+}
+
+void RdbEncoder::BeginFunction(size_t code_bytes, ByteBuffer& out) const {
   RdbOutput to(out, nullptr);
   to.Byte(kRdbFunction);
-  to.String(code);
+  to.Length(code_bytes);
 }
 
 void RdbEncoder::AuxInteger(std::string_view key, int64_t value, ByteBuffer& out) const {

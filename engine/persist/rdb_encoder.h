@@ -44,6 +44,8 @@ class RdbEncoder {
   void AuxInteger(std::string_view key, int64_t value, ByteBuffer& out) const;
   // A library of functions, by its code.
   void Function(std::string_view code, ByteBuffer& out) const;
+  // The same without the code, whose `code_bytes` must follow.
+  void BeginFunction(size_t code_bytes, ByteBuffer& out) const;
   void SelectDb(DbIndex db, ByteBuffer& out) const;
   // How many keys the database has, and how many with a deadline; a hint for the reader.
   void Sizes(uint64_t keys, uint64_t deadlines, ByteBuffer& out) const;

@@ -9,6 +9,7 @@
 
 #include "engine/base/cover.h"
 #include "engine/command/access.h"
+#include "engine/command/command_budget.h"
 #include "engine/exec/group/transaction.h"
 #include "engine/exec/memory/memory_budget.h"
 #include "engine/exec/run/runner.h"
@@ -31,21 +32,21 @@ constexpr uint64_t kGatheredSteps = 8;
 // While memory is short, a reply buffer above this capacity is freed after each send.
 constexpr size_t kKeptReplyBytesMax = size_t{64} * 1024;
 
-// Tells whether the request at the start of `input` is a write that adds data, outside of a
-// transaction, and that the client's user may send.
-bool IsAllowedPlainWrite(std::string_view input, const Session& session, ExecutorState& state) {
+// Returns the command at the start of `input` if it is a write that adds data, outside of a
+// transaction, and one that the client's user may send. Returns null otherwise.
+const CommandSpec* AllowedPlainWrite(std::string_view input, const Session& session, ExecutorState& state) {
   const std::string_view name = NameAtStart(input);
   const CommandSpec* const spec = state.names.Resolve({&name, 1}).spec;
   if (session.transaction.open || spec == nullptr || !spec->Has(kDenyOom) ||
       spec->placement != Placement::kKeys)
-    return false;
-  if (session.unrestricted) return true;
+    return nullptr;
+  if (session.unrestricted) return spec;
   // The arguments have not arrived yet, so only the right to the command itself is checked.
   std::vector<std::string_view> args(static_cast<size_t>(std::abs(spec->arity)), "0");
   args[0] = name;
   const CommandLineOf line{*spec, args, session.db.value,
                            static_cast<uint32_t>(state.options().databases)};
-  return CheckAccess(*session.user, line).denial != acl::Denial::kCommand;
+  return CheckAccess(*session.user, line).denial != acl::Denial::kCommand ? spec : nullptr;
 }
 
 }  // namespace
@@ -95,7 +96,8 @@ uint64_t BufferLimiter::BudgetedBytes() {
   const size_t output_peak = sender_.output().peak_bytes();
   uint64_t bytes = std::min(sender_.output().capacity_bytes(), output_peak + output_peak / 4) +
                    sender_.pushes().size() + std::max(reader_.InputBytes(), reserved_input_bytes_) +
-                   session().name.size() + NameBytes();
+                   session().name.size() + session().library_name.size() +
+                   session().library_version.size() + NameBytes();
   if (client_.area != nullptr) bytes += client_.area->replies.size();
   if (client_.extension != nullptr) bytes += client_.extension->memory_bytes();
   if (session().endpoint.forwarded) bytes += BufferedStream::UnreadBytesOf(*client_.stream);
@@ -183,9 +185,10 @@ absl::Status BufferLimiter::ReserveInput(WorkArea& area, ReplySink& sink) {
 bool BufferLimiter::CanRun(const WorkArea& area, uint64_t needed_bytes) {
   if (needed_bytes <= state().budget.free_bytes / 2 || FitsAtRest(state(), needed_bytes))
     return true;
-  if (!IsAllowedPlainWrite(area.input.view(), session(), state())) return false;
+  const CommandSpec* const write = AllowedPlainWrite(area.input.view(), session(), state());
+  if (write == nullptr) return false;
   // The room is made for the whole request, so that nothing is evicted for one that cannot fit.
-  const uint64_t expected_bytes = reader_.ExpectedBytes(area);
+  const uint64_t expected_bytes = reader_.ExpectedBytes(area) + CostOfParsing(*write, reader_.AnnouncedBytes(area));
   Runner(state()).MakeRoomFor({.bytes = SaturatingSub(expected_bytes, reader_.InputBytes()),
                                .evicted_bytes_max = DataLimit(state()) / 2});
   return FitsAtRest(state(), needed_bytes);

@@ -60,9 +60,11 @@ bool DrawsRefusal(ExecutorState& state, const CommandSpec& spec, const Session& 
   if (session.from_primary || IsQueued(spec, session)) return 0;
   uint64_t bytes = RequestCost(state_, command.request_bytes, command.word_count);
   bytes += CostOfRegistrations(spec, command.request_bytes, command.word_count);
+  bytes += CostOfParsing(spec, command.request_bytes);
   if (spec.Has(kRunsMulti)) {
     bytes += RequestCost(state_, session.transaction.queued_bytes, session.transaction.queued_args);
     for (const QueuedCommand& queued : session.transaction.queue) {
+      bytes += CostOfParsing(*queued.spec, queued.bytes);
       if (!queued.spec->Has(kBlocking))  // it cannot wait in a transaction
         bytes += CostOfRegistrations(*queued.spec, queued.bytes, queued.words.size());
     }
@@ -128,6 +130,7 @@ uint64_t Runner::HandlerMemory::Reserve(uint64_t needed, std::string* error) {
   }
   uint64_t request_bytes = 0;
   for (const std::string_view word : context->words) request_bytes += word.size();
+  request_bytes += CostOfParsing(*context->spec, request_bytes);
   terms() = {.is_capped = false,
              .has_written = options.has_written,
              .has_turn = runner_.permit_.bytes() != 0 || runner_.retries_ != 0,

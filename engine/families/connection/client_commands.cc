@@ -20,8 +20,8 @@
 namespace norn::handlers {
 namespace {
 
-// Lines for the clients that pass, ascending by id.
-std::string ClientLines(CommandContext& c, const ClientFilter& filter) {
+// Replies a line for each client that passes, ascending by id.
+void ReplyClientLines(CommandContext& c, const ClientFilter& filter) {
   std::string lines;
   ClientControl& clients = c.node.clients();
   const auto& ids = filter.required.ids;
@@ -31,10 +31,14 @@ std::string ClientLines(CommandContext& c, const ClientFilter& filter) {
       for (std::string_view word : c.words) client.argument_bytes += word.size();
       client.session.last_command = c.spec;
     }
-    lines += ClientLine(client);
-    lines += '\n';
+    const std::string line = ClientLine(client);
+    // Only long names ask for their copies, since an operator needs this list when memory is short.
+    constexpr size_t kUsualLineBytesMax = 1024;
+    if (line.size() > kUsualLineBytesMax && !c.memory.Take(3 * line.size()))
+      return c.reply.Error(c.memory.error());
+    lines.append(line).push_back('\n');
   }
-  return lines;
+  c.reply.Verbatim("txt", lines);
 }
 
 // Closes the clients that pass and returns their count; the caller's own connection ends after its reply.
@@ -77,7 +81,7 @@ void ClientId(CommandContext& c) { c.reply.Integer(static_cast<int64_t>(c.sessio
 void ClientInfo(CommandContext& c) {
   ClientFilter only_self;
   only_self.required.ids = {c.session.id.value};
-  c.reply.Verbatim("txt", ClientLines(c, only_self));
+  ReplyClientLines(c, only_self);
 }
 
 void ClientList(CommandContext& c) {
@@ -87,7 +91,7 @@ void ClientList(CommandContext& c) {
   const std::string error =
       ParseClientFilter(c.words.subspan(2), c.node.access().users(), c.options.databases, filter);
   if (!error.empty()) return c.reply.Error(error);
-  c.reply.Verbatim("txt", ClientLines(c, filter));
+  ReplyClientLines(c, filter);
 }
 
 void ClientKill(CommandContext& c) {

@@ -50,11 +50,10 @@ bool FollowNames(const Document& document, std::string_view path, Found* found) 
 
 // Asks for the memory of parsing and storing the command's texts. False: the error is replied.
 bool TakeForTexts(CommandContext& c) {
-  constexpr uint64_t kCopiesWhileParsing = 3;
   uint64_t bytes = 0;
   for (const std::string_view word : c.words) bytes += word.size();
-  return bytes * kCopiesWhileParsing <= kSmallRequestBytes.value() ||
-         TakeForData(c, bytes, kCopiesWhileParsing * bytes);
+  if (bytes <= kSmallRequestBytes.value() / 4) return true;
+  return TakeForData(c, bytes, CostOfParsing(*c.spec, bytes));
 }
 
 }  // namespace

@@ -75,6 +75,8 @@ uint64_t ScanOneShard(CommandContext& c, uint32_t shard, uint64_t cursor, const 
 }
 
 void ReplyScan(CommandContext& c, uint64_t cursor, const NextStep& found) {
+  // The keys exist twice while they are copied into the reply.
+  if (!c.memory.Take(found.kept.size())) return c.reply.Error(c.memory.error());
   uint64_t shown = ToClient(cursor, c.keys.map());
   if (ServesEndpoint(c.session)) shown = ToEndpointCursor(shown, SeedOfOrder(c.keys.map()));
   c.reply.Array(2);

@@ -5,6 +5,7 @@
 #include <string>
 #include <vector>
 
+#include "engine/command/command_budget.h"
 #include "engine/command/module_replies.h"
 #include "engine/command/typed_key.h"
 #include "engine/families/search/search_handlers.h"
@@ -75,8 +76,13 @@ void FtDictDump(CommandContext& c) {
   if (!found) return;
   std::vector<std::string> words;
   if (*found) {
-    SetReader(**found).ForEach([&](const PackedValue& word) { words.push_back(word.ToString()); });
+    SetReader(**found).ForEach([&](const PackedValue& word) {
+      PackedScratch scratch;
+      const std::string_view text = word.View(scratch);
+      if (TakeForCopy(c, text.size())) words.emplace_back(text);
+    });
   }
+  if (c.memory.refused()) return c.reply.Error(c.memory.error());
   std::ranges::sort(words);
   WantsRedisResp3(c) ? c.reply.Set(words.size()) : c.reply.Array(words.size());
   for (const std::string& word : words) c.reply.Bulk(word);

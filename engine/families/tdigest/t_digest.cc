@@ -66,6 +66,7 @@ Distribution TDigest::Ask() const {
   if (!answers_) {
     answers_ = nodes_;
     MergeNeighbours(static_cast<double>(compression_), &*answers_);
+    answers_->shrink_to_fit();
   }
   return {*answers_, weight_, min_, max_};
 }

@@ -10,6 +10,7 @@
 //
 // A snapshot has all nodes as merged ones, which are more than the module would write and as good to it.
 
+#include <algorithm>
 #include <cstdint>
 #include <memory>
 #include <optional>
@@ -35,6 +36,8 @@ class TDigest final : public NamedObject {
 
   // Valid until the next change.
   Distribution Ask() const;
+  // Returns the memory that Ask takes while it runs.
+  size_t BytesToAsk() const { return answers_ ? 0 : nodes_.size() * sizeof(Centroid); }
 
   int64_t compression() const { return compression_; }
   int64_t capacity() const { return 6 * compression_ + 10; }
@@ -46,8 +49,11 @@ class TDigest final : public NamedObject {
   std::span<const Centroid> unmerged() const { return std::span(nodes_).subspan(merged_); }
 
   const NamedType& type() const override;
-  // Without answers_: what clients ask must not decide what is evicted, here or on a replica.
-  size_t UsedBytes() const override { return sizeof(*this) + nodes_.capacity() * sizeof(Centroid); }
+  // Counts answers_ at its largest, also while it is absent: what clients ask must not decide what is evicted, here or on a replica.
+  size_t UsedBytes() const override {
+    const size_t answers = std::min(nodes_.size(), static_cast<size_t>(compression_));
+    return sizeof(*this) + (nodes_.capacity() + answers) * sizeof(Centroid);
+  }
   std::unique_ptr<Object> Copy() const override;
   size_t FreeEffort() const override { return 2; }
   bool FreeSome(size_t) override { return true; }

@@ -52,8 +52,16 @@ double ValueAt(const Distribution& values, int64_t rank, From from) {
   return values.Quantile((from == From::kLowest ? at : values.weight - at - 1) / values.weight);
 }
 
-void ReplyRanks(CommandContext& c, From from) {
+// Returns the digest of the first key, with the memory for TDigest::Ask. Null: the error is replied.
+const TDigest* DigestToAsk(CommandContext& c) {
   const TDigest* digest = kTDigests.NeedAt(c, 1);
+  if (digest == nullptr || c.memory.Take(digest->BytesToAsk())) return digest;
+  c.reply.Error(c.memory.error());
+  return nullptr;
+}
+
+void ReplyRanks(CommandContext& c, From from) {
+  const TDigest* digest = DigestToAsk(c);
   if (digest == nullptr) return;
   const auto numbers = NumbersAt(c, "ERR T-Digest: error parsing value");
   if (!numbers) return;
@@ -63,7 +71,7 @@ void ReplyRanks(CommandContext& c, From from) {
 }
 
 void ReplyValuesAtRanks(CommandContext& c, From from) {
-  const TDigest* digest = kTDigests.NeedAt(c, 1);
+  const TDigest* digest = DigestToAsk(c);
   if (digest == nullptr) return;
   std::vector<int64_t> ranks;
   for (size_t i = 2; i < c.count(); ++i) {
@@ -90,7 +98,7 @@ void TDigestMax(CommandContext& c) {
 }
 
 void TDigestQuantile(CommandContext& c) {
-  const TDigest* digest = kTDigests.NeedAt(c, 1);
+  const TDigest* digest = DigestToAsk(c);
   if (digest == nullptr) return;
   const auto parts = NumbersAt(c, "ERR T-Digest: error parsing quantile");
   if (!parts) return;
@@ -101,7 +109,7 @@ void TDigestQuantile(CommandContext& c) {
 }
 
 void TDigestCdf(CommandContext& c) {
-  const TDigest* digest = kTDigests.NeedAt(c, 1);
+  const TDigest* digest = DigestToAsk(c);
   if (digest == nullptr) return;
   const auto numbers = NumbersAt(c, "ERR T-Digest: error parsing cdf");
   if (!numbers) return;
@@ -113,7 +121,7 @@ void TDigestCdf(CommandContext& c) {
 }
 
 void TDigestTrimmedMean(CommandContext& c) {
-  const TDigest* digest = kTDigests.NeedAt(c, 1);
+  const TDigest* digest = DigestToAsk(c);
   if (digest == nullptr) return;
   const std::optional<double> low = ParseDouble(c.word(2));
   if (!low) return c.reply.Error("ERR T-Digest: error parsing low_cut_percentile");

@@ -16,7 +16,13 @@ struct MatchingSeries {
   const Series* series;
 };
 
-// Changes nothing, so the index holds still. Ends early, with some of them, once `enough` holds for a match.
+// Takes the memory of a match and of its entry in the selection. Both vectors double as they grow.
+bool TakeForMatch(CommandContext& c, const Key& key, const Series& series) {
+  return c.memory.Take(2 * (sizeof(MatchingSeries) + sizeof(SelectedSeries)) + key.bytes.size() +
+                       series.labels().bytes());
+}
+
+// Changes nothing, so the index holds still. Ends early, with some of them, once `enough` holds for a match or c.memory has refused.
 std::vector<MatchingSeries> FindMatching(CommandContext& c, const SeriesQuery& query,
                                          absl::FunctionRef<bool(const Key&)> wanted,
                                          absl::FunctionRef<bool(const MatchingSeries&)> enough) {
@@ -29,6 +35,8 @@ std::vector<MatchingSeries> FindMatching(CommandContext& c, const SeriesQuery& q
     const Series* const series = kSeriesKeys.Find(found);
     if (series == nullptr || (indexed != nullptr && series != indexed)) return;
     if (found->ExpiredAt(c.moment.expired_up_to_ms()) || !wanted(key)) return;
+    ended = !TakeForMatch(c, key, *series);
+    if (ended) return;
     matches.push_back({{found->key(), key.hash, key.slot}, series});
     ended = enough(matches.back());
   };
@@ -76,6 +84,7 @@ absl::StatusOr<Selection> CountSamples(CommandContext& c, const SeriesQuery& que
     bytes += ListedBytes(match.key.bytes, match.series->labels());
     return bytes > query.listed_bytes_max;
   });
+  if (c.memory.refused()) return absl::ResourceExhaustedError(c.memory.error());
   if (bytes > query.listed_bytes_max) return absl::InvalidArgumentError(std::string(kListTooLong));
   Selection selection;
   for (const MatchingSeries& match : matches) {
@@ -100,7 +109,10 @@ absl::StatusOr<Selection> SelectHere(CommandContext& c, const SeriesQuery& query
   CommandBudget budget(c);
   RangeQuery range = query.range;
   range.budget = &budget;
-  for (const MatchingSeries& match : FindMatching(c, query, wanted, never)) {
+  const std::vector<MatchingSeries> matches = FindMatching(c, query, wanted, never);
+  if (c.memory.refused()) return absl::ResourceExhaustedError(c.memory.error());
+  selection.reserve(matches.size());
+  for (const MatchingSeries& match : matches) {
     const Series& series = *match.series;
     SelectedSeries selected{std::string(match.key.bytes), LabelsFor(query, series.labels())};
     if (query.shape == SeriesQuery::Shape::kLastSample) {

@@ -22,7 +22,7 @@ struct SelectedSeries {
 using Selection = std::vector<SelectedSeries>;
 
 // Selects in the session's database, among the keys that `wanted` accepts. Requires every token.
-// InvalidArgument: the result is too large.
+// InvalidArgument: the result is too large. ResourceExhausted: there is no memory for it.
 absl::StatusOr<Selection> SelectHere(CommandContext& c, const SeriesQuery& query,
                                      absl::FunctionRef<bool(const Key&)> wanted);
 

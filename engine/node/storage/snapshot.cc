@@ -1,6 +1,7 @@
 #include "engine/node/storage/snapshot.h"
 
 #include <algorithm>
+#include <array>
 #include <deque>
 #include <optional>
 
@@ -241,6 +242,8 @@ struct SnapshotWriter::Run {
     bool continues = false;      // S4: its executor's next one has more of the same value
     uint64_t counted_bytes = 0;  // S5
   };
+  std::deque<LibraryPtr> libraries;   // as of the cut, and not written yet
+  size_t bytes_before_libraries = 0;  // of the head
   persist::RemoteSink* remote_sink = nullptr;
   uint64_t stored_bytes = 0;  // of the data, at the cut
   uint64_t plain_bytes = 0;   // PlainDataBytesOf, at the cut
@@ -377,8 +380,10 @@ absl::Status SnapshotWriter::BeginParts(const std::shared_ptr<Run>& run,
     encoder.Aux(persist::kCompressedStoredField, std::to_string(sums.stored_bytes), *head);
   }
   if (request.content != CopyContent::kNothing && !request.without_functions) {
-    AddLibraries(*run, request.format, head);
+    for (const auto& [name, library] : states_[0]->scripts->libraries().libraries())
+      run->libraries.push_back(library);
   }
+  run->bytes_before_libraries = head->size();
   if (request.content == CopyContent::kAll) {
     const bool rdb = request.format == SnapshotFormat::kRdb;
     for (const IndexService::Command& command : states_[0]->indexes->DefiningCommands()) {
@@ -404,23 +409,6 @@ absl::Status SnapshotWriter::BeginParts(const std::shared_ptr<Run>& run,
         });
   }
   return absl::OkStatus();
-}
-
-// A log that is made of commands has them in that form.
-void SnapshotWriter::AddLibraries(const Run& run, SnapshotFormat format, ByteBuffer* head) {
-  const auto& libraries = states_[0]->scripts->libraries().libraries();
-  constexpr size_t kFramingBytes = 64;
-  size_t bytes = 0;
-  for (const auto& [name, library] : libraries) bytes += library->code.size() + kFramingBytes;
-  // A buffer that grows step by step would exist twice.
-  if (bytes != 0 && format == SnapshotFormat::kRdb) head->Reserve(bytes);
-  for (const auto& [name, library] : libraries) {
-    if (format == SnapshotFormat::kRdb) {
-      run.encoders[0].Function(library->code, *head);
-    } else {
-      run.parts[0]->AppendWords({"FUNCTION", "LOAD", library->code});
-    }
-  }
 }
 
 // How many keys each database has: a hint for whoever reads, and the total for our own progress.
@@ -469,6 +457,25 @@ void SnapshotWriter::Credit(uint32_t executor, uint64_t bytes) {
   });
 }
 
+// The code of all libraries may exceed the memory budget, so an RDB is written from the libraries themselves.
+absl::Status SnapshotWriter::WriteHead(Run& run, SnapshotFormat format, std::string_view head,
+                                       absl::FunctionRef<absl::Status(std::string_view)> write) {
+  const bool rdb = format == SnapshotFormat::kRdb;
+  if (rdb && run.libraries.empty()) return write(head);
+  absl::Status status = rdb ? write(head.substr(0, run.bytes_before_libraries)) : absl::OkStatus();
+  for (; status.ok() && !run.libraries.empty(); run.libraries.pop_front()) {
+    const std::string_view code = run.libraries.front()->code;
+    ByteBuffer bytes;
+    if (rdb) run.encoders[0].BeginFunction(code.size(), bytes);
+    if (!rdb) AppendCommand(&bytes, std::array<std::string_view, 3>{"FUNCTION", "LOAD", code});
+    status = write(bytes.view());
+    for (size_t at = 0; rdb && status.ok() && at < code.size(); at += kWrittenAtOnceBytes)
+      status = write(code.substr(at, kWrittenAtOnceBytes));
+  }
+  run.libraries.clear();
+  return rdb && status.ok() ? write(head.substr(run.bytes_before_libraries)) : status;
+}
+
 absl::Status SnapshotWriter::WriteParts(Run& run, const SnapshotRequest& request,
                                         persist::ByteSink& sink) {
   const bool rdb = request.format == SnapshotFormat::kRdb;
@@ -485,7 +492,7 @@ absl::Status SnapshotWriter::WriteParts(Run& run, const SnapshotRequest& request
   if (gate_ != nullptr) gate_->Open();
   if (!begun.ok()) return begun;
   BeginWalkers();
-  absl::Status status = rdb ? write(head.view()) : absl::OkStatus();
+  absl::Status status = WriteHead(run, request.format, head.view(), write);
   bool stopped = false;
   for (uint32_t walking = shards_; walking > 0;) {
     if (status.ok() && request.cancelled && request.cancelled())

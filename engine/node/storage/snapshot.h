@@ -29,6 +29,7 @@
 #include <utility>
 #include <vector>
 
+#include "absl/functional/function_ref.h"
 #include "absl/status/status.h"
 #include "engine/exec/partition/executor_state.h"
 #include "engine/exec/partition/lock_set.h"
@@ -123,7 +124,8 @@ class SnapshotWriter {
   absl::Status BeginParts(const std::shared_ptr<Run>& run, const SnapshotRequest& request,
                           ByteBuffer* head);
   const Entry* FindTimedHashAnywhere() const;
-  void AddLibraries(const Run& run, SnapshotFormat format, ByteBuffer* head);
+  static absl::Status WriteHead(Run& run, SnapshotFormat format, std::string_view head,
+                                absl::FunctionRef<absl::Status(std::string_view)> write);
   void Describe(Run& run, ByteBuffer* head);
   static void Walk(const std::shared_ptr<Run>& run, ExecutorState& state);
   static bool WalkSome(const std::shared_ptr<Run>& run, ExecutorState& state);
