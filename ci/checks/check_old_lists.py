@@ -25,7 +25,7 @@ import tree
 SIZES = {
     "ci/checks/lint_old.txt": 966,
     "ci/checks/plants_old.txt": 112,
-    "ci/process/footprint_known.txt": 63,
+    "ci/process/footprint_known.txt": 59,
     "ci/stages/unreached_marks.txt": 7,
 }
 

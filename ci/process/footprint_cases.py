@@ -224,16 +224,19 @@ class Player:
 
     @contextlib.contextmanager
     def _slow_snapshot(self) -> Iterator[Callable[[], object]]:
-        """Yields a function that lets the snapshot run at full speed, for a command that waits for it."""
+        """Begins a full sync that nobody reads. Yields a function that ends it, for a command that waits for the snapshot."""
         node = self._nodes[0]
-        node.ask("CONFIG", "SET", "rdb-key-save-delay", 200_000)
-        if isinstance(reply := node.ask("BGSAVE"), Exception):
-            raise Failure("restart", f"BGSAVE: {reply}")
-        hurry = functools.partial(node.ask, "CONFIG", "SET", "rdb-key-save-delay", 0)
-        yield hurry
-        hurry()
-        node.ask("BGSAVE", "CANCEL")
-        _require(lambda: not node.number("persistence", "rdb_bgsave_in_progress"), "hang", "the snapshot does not end")
+        with node.connect() as reader:
+            reader.setsockopt(socket.SOL_SOCKET, socket.SO_RCVBUF, 65536)
+            reader.sendall(b"REPLCONF capa eof version 9.1.0\r\nREPLCONF rdb-only 1\r\nSYNC\r\n")
+            while (byte := reader.recv(1)) != b"$":
+                if not byte:
+                    raise Failure("replica", "the full sync does not begin")
+            sent_bytes = -1
+            while sent_bytes != (sent_bytes := node.number("stats", "total_net_repl_output_bytes")):
+                time.sleep(0.02)  # the snapshot fills its buffers
+            yield reader.close
+        _require(lambda: not node.number("replication", "connected_slaves"), "hang", "the snapshot does not end")
 
     def _play_at(self, case: Case, scale: float) -> Reply:
         form, self._step = case.form, "while the fixture was built"
@@ -247,19 +250,17 @@ class Player:
             other_port = stack.enter_context(Server({"save": ""}, threads=1)).port if "%P" in form.text else 0
             request, client = case.request(scale, self._dump, other_port), stack.enter_context(node.connect())
             self._step = f"at size {scale:g}"
+            on_wait = stack.enter_context(self._slow_snapshot()) if case.context == "snapshot" else lambda: None
             for each in self._nodes:
                 if reason := each.kill_reason():  # without a cgroup, the reset would erase it
                     raise Failure("kill", reason)
                 each.reset_peaks()
             before, state = [_Memory(each) for each in self._nodes], self._state(case)
-            on_wait = stack.enter_context(self._slow_snapshot()) if case.context == "snapshot" else lambda: None
             if form.reader and "early" not in form.marks:
                 stack.enter_context(self._stalled_readers(form))
             reply = exchange(client, request, on_wait)
             self.trace.append(f"size {scale:g}: {reply}; peak {_mib(before[0].peak_growth_bytes())}")
             after = self._state(case)
-            if case.context == "snapshot" and not after.changes:  # a snapshot that has finished resets the counter
-                after.changes = state.changes
             is_changed = after != state
             if is_changed or case.copies:
                 self._fixture = None

@@ -34,7 +34,8 @@ constexpr size_t kKeptReplyBytesMax = size_t{64} * 1024;
 
 // Returns the command at the start of `input` if it is a write that adds data, outside of a
 // transaction, and one that the client's user may send. Returns null otherwise.
-const CommandSpec* AllowedPlainWrite(std::string_view input, const Session& session, ExecutorState& state) {
+const CommandSpec* AllowedPlainWrite(std::string_view input, const Session& session,
+                                     ExecutorState& state) {
   const std::string_view name = NameAtStart(input);
   const CommandSpec* const spec = state.names.Resolve({&name, 1}).spec;
   if (session.transaction.open || spec == nullptr || !spec->Has(kDenyOom) ||
@@ -188,7 +189,8 @@ bool BufferLimiter::CanRun(const WorkArea& area, uint64_t needed_bytes) {
   const CommandSpec* const write = AllowedPlainWrite(area.input.view(), session(), state());
   if (write == nullptr) return false;
   // The room is made for the whole request, so that nothing is evicted for one that cannot fit.
-  const uint64_t expected_bytes = reader_.ExpectedBytes(area) + CostOfParsing(*write, reader_.AnnouncedBytes(area));
+  const uint64_t expected_bytes =
+      reader_.ExpectedBytes(area) + CostOfParsing(*write, reader_.AnnouncedBytes(area));
   Runner(state()).MakeRoomFor({.bytes = SaturatingSub(expected_bytes, reader_.InputBytes()),
                                .evicted_bytes_max = DataLimit(state()) / 2});
   return FitsAtRest(state(), needed_bytes);
