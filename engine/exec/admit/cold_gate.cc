@@ -81,11 +81,23 @@ class ColdFetch {
     state_.memory->Count(executor, claim, bytes_);
     batch_.ReadValues(tier::Reading::kParks,
                       [this](const ColdValue& cold, std::string_view key, DetachedValue value) {
+                        turn_bytes_ += MemoryOf(value.View());
                         Install(cold, state_.key_map.MakeKey(key), std::move(value));
+                        // One read of compressed records can return many megabytes.
+                        if (turn_bytes_ < kTurnBytes) return;
+                        turn_bytes_ = 0;
+                        state_.env.executor().Yield();
                       });
   }
 
  private:
+  static constexpr uint64_t kTurnBytes = uint64_t{512} * 1024;
+
+  static uint64_t MemoryOf(const ValueView& value) {
+    if (value.encoding == Encoding::kObject) return value.object()->UsedBytes();
+    return value.encoding == Encoding::kOutside ? value.block()->view().size() : 0;
+  }
+
   void Install(const ColdValue& cold, const Key& key, DetachedValue value) {
     const uint32_t partition = state_.key_map.ShardOf(key);
     LockSet lock(state_.env.executor(), state_.partitions);
@@ -101,6 +113,7 @@ class ColdFetch {
   // The memory of the values in the batch, and of those that it has not taken.
   uint64_t bytes_ = 0;
   uint64_t late_bytes_ = 0;
+  uint64_t turn_bytes_ = 0;  // installed since the last yield
   uint64_t bytes_max_ = kGateBytesMax;
 };
 
