@@ -60,9 +60,12 @@ class LastCopyChecker final : public Checker {
     if (win == nullptr || !(win->unclean || overruled || keeps_tail)) return;
     const bool keeps_all = context_.has_log || (overruled && KeepsFiles(seen.host(node)));
     copy.only_here = context_.observer.HeldWrites(node);
+    const std::vector<WriteId>& at_winner = copies_[win->node].loaded;
     std::erase_if(copy.only_here, [&](WriteId id) {
       const bool is_durable = keeps_all || std::ranges::binary_search(copy.loaded, id);
-      return !is_durable || MayBeDeleted(id) || MayBeAtAbsentTarget(win->node, id);
+      // A winner that has loaded the write has deleted it itself, which the loss model judges.
+      return !is_durable || std::ranges::binary_search(at_winner, id) || MayBeDeleted(id) ||
+             MayBeAtAbsentTarget(win->node, id);
     });
     for (NodeNumber other = 0; other < seen.size(); ++other) {
       if (other == node) continue;

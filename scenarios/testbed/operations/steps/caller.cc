@@ -46,6 +46,10 @@ Answer Caller::Ask(size_t node, const Commands& commands) {
   Answer answer{.node = node};
   const Instant deadline = site_.Now() + timeout_;
   net::RespClient& client = clients_[node];
+  // The option `timeout` closes an idle connection after a second at the earliest.
+  const Instant used_at = std::exchange(used_at_[node], site_.Now());
+  if (site_.Now() - used_at > Duration::Millis(900) && site_.Option("timeout", "0") != "0")
+    client.Close();
   const bool logs_in = !client.connected() && site_.settings().users;
   if (!client.connected()) {
     auto stream = site_.env().network().Connect(site_.AddressOf(node), deadline);

@@ -40,6 +40,7 @@ class Caller {
   Site& site_;
   const Duration timeout_;
   std::map<size_t, net::RespClient> clients_;
+  std::map<size_t, Instant> used_at_;
 };
 
 // The cluster client (clients/router.h), by tags and node numbers. A call is one attempt: what it learns is for the next.

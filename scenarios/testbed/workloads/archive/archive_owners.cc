@@ -1,5 +1,5 @@
 // A single server appends to one string and archives it. Each round draws an event: its key is rotated, its clock steps, a rival starts
-// on its URL, it restarts with all, old or none of its files, or the store loses its base. The servers run on spare machines.
+// on its URL, it restarts with all, old or none of its files, it is flushed, or the store loses its base. The servers run on spare machines.
 //
 // After each event the latest moment and a recent time must restore exactly, and so must the last moment of every previous owner.
 
@@ -47,7 +47,7 @@ class ArchiveOwnersDrill {
     WriteAndCheck();
     for (int64_t round = 0; round < site_.settings().rounds; ++round) {
       (this->*site_.Pick({&Self::RotateKey, &Self::StepClock, &Self::MeetRival, &Self::LoseAll,
-                          &Self::Restart, &Self::LoseBase}))();
+                          &Self::Restart, &Self::LoseBase, &Self::Flush}))();
       WriteAndCheck();
     }
     Kill(server_);
@@ -301,6 +301,19 @@ class ArchiveOwnersDrill {
     Expect({.owner = server_.owner, .restart = ArchiveMoment::Restart::kBefore}, before.value);
   }
 
+  // The segment with the flush may have been merged with others by the time of the restore.
+  void Flush() {
+    // A restore goes back to before the first of the flushes within a minute.
+    if (std::exchange(has_flushed_, true)) return;
+    const std::string before = std::exchange(server_.value, "");
+    Ask(server_, {"FLUSHALL"});
+    Pass(Duration::Millis(site_.prng().Between(0, kOwnerKeep.millis() * 2 / 3)));
+    AwaitArchived(server_);
+    Expect(
+        {.before_flush = true, .owner = server_.owner, .restart = ArchiveMoment::Restart::kAfter},
+        before);
+  }
+
   void LoseBase() {
     const std::string prefix = "part/" + Info(server_, "archive_history");
     const std::string bases = Info(server_, "archive_bases");
@@ -326,6 +339,7 @@ class ArchiveOwnersDrill {
   std::map<std::string, std::string> last_values_;  // by the owners that have stopped
   uint64_t writes_ = 0;
   bool has_stepped_ = false;
+  bool has_flushed_ = false;
 };
 
 }  // namespace

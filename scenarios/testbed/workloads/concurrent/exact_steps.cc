@@ -145,7 +145,9 @@ class ExactSteps {
     if (crashes || step.act == Act::kTerm) bounds.stopped_node = step.node;
     bounds.stops_in_order = step.act == Act::kTerm;
     // With synchronous replication, replies wait until a dead replica has left the in-sync set.
-    if (crashes && (is_primary || stage_.promised)) bounds.delay_max = kFailoverDelayMax;
+    // Beside an earlier release nothing is promised, but the primary may be synchronous.
+    const bool may_be_synchronous = stage_.promised || site_.scenario().HasReleases();
+    if (crashes && (is_primary || may_be_synchronous)) bounds.delay_max = kFailoverDelayMax;
     if (step.act == Act::kKill && is_primary && step.lasts < kReplacedAfter) {
       const Duration load = Duration::Nanos(site_.scenario().node.load_time_ns.high);
       bounds.delay_max = step.lasts + std::min(load, kJoinsBusWithin) + kResumeDelayMax;

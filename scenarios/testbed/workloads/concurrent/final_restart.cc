@@ -65,11 +65,26 @@ std::string DatasetDifference(const Dataset& before, const Dataset& after) {
                      value(before), value(after));
 }
 
-// A killed node of an earlier release loses its data id, and its shard then waits for an operator.
+// A node without an AOF, or of an earlier release, loses its data id when it is killed. A synchronous shard then waits for an operator.
 bool MayKillAll(const Stage& stage) {
   const Site& site = stage.site;
-  return site.Option("appendonly", "") == "yes" && !stage.Awaits(cost::kFiles) &&
-         !(stage.promised && site.scenario().HasReleases());
+  if (stage.Awaits(cost::kFiles)) return false;
+  if (site.Option("appendonly", "") == "yes")
+    return !(stage.promised && site.scenario().HasReleases());
+  return site.Option("save", "") == "1 1" && !stage.promised;
+}
+
+// Waits until each node says that its save point has covered all changes.
+void AwaitSavePoints(Site& site, const std::vector<size_t>& nodes) {
+  for (const size_t node : nodes) {
+    if (site.is_proxy(node)) continue;
+    site.Await(CheckId::kCopiesEqual, kRecoveredWithin, [&] {
+      const std::string info = Caller(site, kOrderTimeout).Ask(node, "INFO persistence").text();
+      const bool is_saved = InfoField(info, "rdb_changes_since_last_save") == "0" &&
+                            InfoField(info, "rdb_bgsave_in_progress") == "0";
+      return is_saved ? "" : fmt::format("unsaved: node{} ignores its save point", node);
+    });
+  }
 }
 
 // The manual's step before going back: the earlier release has other defaults for these options.
@@ -107,6 +122,7 @@ void CheckFinalRestart(Stage& stage, ScriptSteps& steps) {
   for (int restarts = mixes ? 2 : 1; restarts > 0; --restarts) {
     if (mixes) SwitchReleases(site, releases);
     const Act act = MayKillAll(stage) && !site.prng().OneIn(3) ? Act::kKill : Act::kTerm;
+    if (act == Act::kKill && site.Option("appendonly", "") != "yes") AwaitSavePoints(site, nodes);
     site.Together(nodes.size(), [&](size_t i) {
       steps.Perform({.act = act, .node = nodes[i], .lasts = kRestartDownTime});
     });

@@ -41,6 +41,8 @@ class DocumentWatch {
   void Round() {
     if (!defined_) return Define();
     Commands commands = DrawChange();
+    // A cluster refuses that in a transaction.
+    if (!site_.is_cluster() && site_.prng().OneIn(8)) ChangeCatalogInSameTransaction(&commands);
     if (site_.prng().OneIn(60)) commands.push_back({"DEBUG", "RELOAD"});
     const size_t first = commands.size();
     const int64_t least = site_.prng().Between(-2, kNumberMax / 2);
@@ -91,6 +93,12 @@ class DocumentWatch {
       std::ranges::replace(words, std::string("@"), KeyOf(other));
     }
     return commands;
+  }
+
+  void ChangeCatalogInSameTransaction(Commands* commands) const {
+    commands->insert(commands->begin(), {"MULTI"});
+    commands->push_back(Args("FT.ALIASUPDATE documents{} documents", site_.prng().Below(2)));
+    commands->push_back({"EXEC"});
   }
 
   void Judge(const Answer& answer, size_t first, int64_t least, bool by_cursor) {

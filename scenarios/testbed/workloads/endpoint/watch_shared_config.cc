@@ -54,7 +54,7 @@ class SharedConfigChecker {
   void Run() {
     for (; !stage_.calm; site_.Sleep(kSharedChangePause)) {
       const uint64_t kind = site_.prng().Below(6);
-      if (kind == 5) LoadScript();
+      if (kind == 5) site_.prng().OneIn(3) ? FlushScripts() : LoadScript();
       const SharedItem item = kind < 3 ? SharedItem::kUser : static_cast<SharedItem>(kind % 2 + 1);
       if (kind < 5) ChangeItem(item);
       CheckEndpoint(item);
@@ -122,7 +122,18 @@ class SharedConfigChecker {
     const Commands command = {{"SCRIPT", "LOAD", fmt::format("return {}", next_version_++)}};
     const Answer answer = PortClient(site_, door_, kPatientTimeout).Ask(command);
     JudgeUndisturbed(stage_, command, answer);
-    if (answer.ok()) scripts_.push_back(answer.text());
+    if (answer.ok() && !may_flush_later_) scripts_.push_back(answer.text());
+  }
+
+  void FlushScripts() {
+    const Commands command = {{"SCRIPT", "FLUSH"}};
+    const Answer answer = PortClient(site_, door_, kPatientTimeout).Ask(command);
+    JudgeUndisturbed(stage_, command, answer);
+    if (!answer.sent) return;
+    if (answer.ok())
+      flushed_scripts_.insert(flushed_scripts_.end(), scripts_.begin(), scripts_.end());
+    scripts_.clear();
+    may_flush_later_ |= !answer.answered();
   }
 
   // Returns the version that a new connection finds; nullopt: it is not served.
@@ -184,15 +195,23 @@ class SharedConfigChecker {
         return wrong;
       }
     }
-    if (scripts_.empty() || MayLoseChanges()) return "";
-    Words exists = {"SCRIPT", "EXISTS"};
-    exists.insert(exists.end(), scripts_.begin(), scripts_.end());
+    if (MayLoseChanges()) return "";
     for (const size_t node : site_.PresentNodes()) {
-      const Answer answer = Caller(site_, kOrderTimeout).Ask(node, Commands{exists});
-      if (answer.ok() && FlatText(answer.replies[0]).find('0') == std::string::npos) continue;
-      return fmt::format("scripts: node{} lacks one that was loaded at an endpoint", node);
+      if (!AllScriptsAre(node, scripts_, true))
+        return fmt::format("scripts: node{} lacks one that was loaded at an endpoint", node);
+      if (!AllScriptsAre(node, flushed_scripts_, false))
+        return fmt::format("scripts: node{} has one that was flushed at an endpoint", node);
     }
     return "";
+  }
+
+  // Tells whether SCRIPT EXISTS replies `exists` for each of the hashes.
+  bool AllScriptsAre(size_t node, const std::vector<std::string>& hashes, bool exists) {
+    if (hashes.empty()) return true;
+    Words command = {"SCRIPT", "EXISTS"};
+    command.insert(command.end(), hashes.begin(), hashes.end());
+    const Answer answer = Caller(site_, kOrderTimeout).Ask(node, Commands{command});
+    return answer.ok() && !FlatText(answer.replies[0]).contains(exists ? '0' : '1');
   }
 
   std::string Disagreement(SharedItem item) {
@@ -230,9 +249,11 @@ class SharedConfigChecker {
   const Door door_;
   std::array<std::vector<Change>, kSharedItemNames.size()> changes_;  // by item
   uint64_t next_version_ = kFirstSharedVersion;
-  std::vector<std::string> scripts_;  // the hashes of those that were acknowledged
-  std::list<PortClient> logged_in_;   // as the user
-  std::list<PortClient> revoked_;     // the user was deleted after their login
+  std::vector<std::string> scripts_;          // the hashes of those that were acknowledged
+  std::vector<std::string> flushed_scripts_;  // those that an acknowledged flush has deleted
+  bool may_flush_later_ = false;              // a flush had no reply
+  std::list<PortClient> logged_in_;           // as the user
+  std::list<PortClient> revoked_;             // the user was deleted after their login
 };
 
 }  // namespace

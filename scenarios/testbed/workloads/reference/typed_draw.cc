@@ -130,11 +130,29 @@ Words AsScript(const Words& command) {
   return script;
 }
 
+// Returns a document whose members are of drawn types, and a write to all of them. The write then changes some and skips others.
+Commands DrawWildcardWrite(Prng& prng) {
+  constexpr auto kMembers = std::to_array<std::string_view>(
+      {"[]", "[]", "[1,2]", "[1,2]", "{}", R"({"a":1})", "0", "2", "true", R"("s")"});
+  constexpr auto kWrites = std::to_array<std::string_view>(
+      {"ARRPOP # $.*", "ARRTRIM # $.* 0 0", "ARRAPPEND # $.* 3", "ARRINSERT # $.* 0 3",
+       "CLEAR # $.*", "TOGGLE # $.*", "NUMINCRBY # $.* 1", R"(STRAPPEND # $.* "t")",
+       "DEL # $.*.a"});
+  std::string members;
+  for (const char name : {'a', 'b', 'c', 'd'}) {
+    members += fmt::format(R"(,"{}":{})", name, kMembers[prng.Below(kMembers.size())]);
+  }
+  return {{"JSON.SET", "#", "$", "{" + members.substr(1) + "}"},
+          Args("JSON.{}", kWrites[prng.Below(kWrites.size())])};
+}
+
 DrawnRequest DrawRareJson(const std::string& key, Prng& prng) {
-  DrawnRequest request{{{"MULTI"},
-                        SplitArgs(kRichDocument),
-                        SplitArgs(kRareJsonCommands[prng.Below(kRareJsonCommands.size())]),
-                        {"EXEC"}}};
+  DrawnRequest request{
+      prng.OneIn(2) ? DrawWildcardWrite(prng)
+                    : Commands{SplitArgs(kRichDocument),
+                               SplitArgs(kRareJsonCommands[prng.Below(kRareJsonCommands.size())])}};
+  request.commands.insert(request.commands.begin(), {"MULTI"});
+  request.commands.push_back({"EXEC"});
   for (Words& command : request.commands) std::ranges::replace(command, std::string("#"), key);
   return request;
 }

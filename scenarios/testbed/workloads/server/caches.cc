@@ -1,5 +1,6 @@
 // Clients keep what they read in caches of their own (CLIENT TRACKING), on the primary and on its replica, while others write. Once the
-// writes have ended, no cache may hold a value that its node no longer has.
+// writes have ended, no cache may hold a value that its node no longer has. The clients also WATCH what they read, and their transactions
+// must abort if one of those values has changed. Keys change by commands, expiry, flushes and eviction.
 //
 // The concurrent form:
 // For each tag a client caches a key through an endpoint, and another changes the key at its primary. The first must be told, or lose
@@ -67,12 +68,29 @@ class CachingClient {
   }
 
   void Read(const std::string& key) {
+    // The client watches one key, so that no other key's change hides a missed one.
+    const bool watches = watched_.empty() || watched_.contains(key);
+    if (watches) Call({"WATCH", key});
     const bool opts = site_.prng().OneIn(2);
     if (opts && tracking_ == Tracking::kOptIn) Call(SplitArgs("CLIENT CACHING YES"));
     if (opts && tracking_ == Tracking::kOptOut) Call(SplitArgs("CLIENT CACHING NO"));
     const bool tracked = tracking_ != (opts ? Tracking::kOptOut : Tracking::kOptIn);
-    Reply reply = Call({site_.prng().OneIn(3) ? "MGET" : "GET", key});
-    if (tracked) cache_[key] = reply.elements.empty() ? reply.text : reply.elements[0].text;
+    const Reply reply = Call({site_.prng().OneIn(3) ? "MGET" : "GET", key});
+    const std::string& value = reply.elements.empty() ? reply.text : reply.elements[0].text;
+    if (tracked) cache_[key] = value;
+    if (watches) watched_.emplace(key, value);
+  }
+
+  // Ends the WATCH by a transaction. Returns what is wrong with its outcome, or "".
+  std::string RunTransaction() {
+    if (watched_.empty()) return "";
+    const auto [key, value] = *std::exchange(watched_, {}).begin();
+    Call({"MULTI"});
+    Call({"GET", key});
+    const Reply results = Call({"EXEC"});
+    if (results.IsNull() || results.elements.at(0).text == value) return "";
+    return fmt::format("watch: node{} runs a transaction, although {} was {:?} and is {:?}", node(),
+                       key, value, results.elements[0].text);
   }
 
   // Returns what is wrong with the cache after all invalidations that have arrived, or "".
@@ -116,6 +134,8 @@ class CachingClient {
   const Tracking tracking_;
   std::optional<Link> listener_;  // hears the invalidations of a RESP2 client
   std::map<std::string, std::string> cache_;
+  std::map<std::string, std::string>
+      watched_;  // at most one key, with its value after the first WATCH
 };
 
 class CachesDrill {
@@ -134,14 +154,23 @@ class CachesDrill {
                                  : readers_[client - writers_.size()].Read(AnyKey());
       }
     });
+    if (site_.prng().OneIn(3)) EvictAll();
     AwaitReplica(site_, 0, 1);
     for (CachingClient& reader : readers_) {
+      site_.Judge(CheckId::kRepliesTrue, reader.RunTransaction());
       Link node(site_, reader.node());
       site_.Await(CheckId::kRepliesTrue, Duration::Seconds(1), [&] { return reader.Stale(node); });
     }
   }
 
  private:
+  void EvictAll() {
+    Link& link = writers_[0];
+    link.Call("CONFIG SET maxmemory-policy allkeys-random maxmemory 1");
+    site_.Sleep(Duration::Millis(site_.prng().Between(0, 100)));
+    link.Call("CONFIG SET maxmemory 0");
+  }
+
   std::string AnyKey() {
     const uint64_t number = site_.prng().Below(kCachedKeys);
     return fmt::format("{}:{}", number % 2 == 0 ? 'a' : 'b', number);

@@ -7,6 +7,7 @@
 
 #include <algorithm>
 #include <map>
+#include <set>
 #include <span>
 
 #include "engine/base/number.h"
@@ -181,6 +182,28 @@ class ContentionDrill {
     }
   }
 
+  // Adds one entry to a stream for which groups and plain readers wait. Only a reader behind another of its group may stay blocked.
+  void MixedWaiters() {
+    const std::string stream = NextText();
+    for (const char* const group : {"g0", "g1"})
+      links_[0].Call(Args("XGROUP CREATE {} {} $ MKSTREAM", stream, group));
+    std::vector<Link> waiters;
+    std::set<uint64_t> groups;
+    size_t unserved = 0;
+    while (waiters.size() < 6) {
+      const uint64_t group = site_.prng().Below(3);  // 2: none
+      waiters.emplace_back(site_, 0).Send(
+          {group == 2 ? Args("XREAD BLOCK 0 STREAMS {} $", stream)
+                      : Args("XREADGROUP GROUP g{} c BLOCK 0 STREAMS {} >", group, stream)});
+      if (group != 2 && !groups.insert(group).second) ++unserved;
+      AwaitBlocked(waiters.size());
+    }
+    links_[0].Call(Args("XADD {} 1-1 f v", stream));
+    AwaitBlocked(unserved);
+    for (Link& waiter : waiters) waiter.Close();
+    AwaitBlocked(0);
+  }
+
   // Cuts the power at the moment when a client that waited hears of its write. Requires: appendfsync always.
   void PowerLossAfterReply() {
     const std::string element = NextText();
@@ -330,6 +353,7 @@ void Contention(Site& site) {
   ContentionDrill drill(site);
   for (int64_t round = 0; round < site.settings().rounds; ++round) drill.HotKeys();
   drill.DeepQueue();
+  drill.MixedWaiters();
   CompareAfterRestart(site);
   if (site.Option("appendonly", "no") != "yes" || site.Option("appendfsync", "") != "always")
     return;
