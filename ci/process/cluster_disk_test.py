@@ -34,7 +34,13 @@ class FullDisk(ClusterCase):
 
         resource.prlimit(full.pid, resource.RLIMIT_FSIZE, (0, resource.RLIM_INFINITY))
         self.addCleanup(resource.prlimit, full.pid, resource.RLIMIT_FSIZE, (resource.RLIM_INFINITY, resource.RLIM_INFINITY))
+        # A node that hears of the failure and the successor at once would go on serving under its lease.
+        for replica in servers[3:]:
+            replica.ask("CONFIG", "SET", "cluster-replica-no-failover", "yes")
         servers[0].kill()  # a change that the others have to save
+        wait_for(refuses, "it hears of the failure")
+        for replica in servers[3:]:
+            replica.ask("CONFIG", "SET", "cluster-replica-no-failover", "no")
 
         def sees_a_successor():
             return sum(1 for node in nodes_of(full) if node.slots and not node.fails()) == 3 and any(map(Node.fails, nodes_of(full)))
