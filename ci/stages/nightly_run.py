@@ -247,6 +247,9 @@ def tools(night):
     def footprint() -> None:
         night.step("ci/process/footprint.py", ["ci/process/footprint.py"], parse=steps.last_counts, limit_s=7200)
 
+    def growth() -> None:
+        night.step("ci/process/growth.py", ["ci/process/growth.py"], parse=steps.last_counts, limit_s=7200)
+
     def kubernetes():
         require_idle()
         skips = len(night.run.skipped)
@@ -257,7 +260,7 @@ def tools(night):
     night.do("tools", [("kubernetes", kubernetes), piece("upgrade"), piece("package"), piece("consumer"),
                        piece("durability", "--defaults", "--seed", str(int(night.done.commit[:7], 16))),
                        piece("peers", "--conda-forge", *others), ("failover", failover), ("soak", soak), ("memory", memory),
-                       ("tier", tier), ("footprint", footprint)],
+                       ("tier", tier), ("footprint", footprint), ("growth", growth)],
              SHARES["tools"])
 
 
