@@ -4,6 +4,7 @@
 #include <exception>
 #include <utility>
 
+#include "absl/cleanup/cleanup.h"
 #include "engine/base/check.h"
 #include "engine/base/work.h"
 #include "engine/fiber/no_park.h"
@@ -164,6 +165,26 @@ std::optional<uint64_t> ExecutorSet::StepsOf(size_t executor) {
   const Lane& lane = lanes_[executor];
   if (!lane.inbox.empty() || !lane.inbound.tasks.empty()) return std::nullopt;
   return lane.steps;
+}
+
+bool ExecutorSet::RunIfAsleep(size_t executor, absl::FunctionRef<void()> task) {
+  CHECK(executor != Current());
+  Lane& lane = lanes_[executor];
+  // During an overtaking, another executor is half way through a step.
+  if (overtaking_ || killing_ || lane.blocked || lane.HasWork() || !lane.inbound.tasks.empty() ||
+      choice_prng_.OneIn(4))
+    return false;
+  trace_.Add(TraceKind::kTaskStep, node_, static_cast<uint16_t>(executor), 0, 0);
+  ++lane.steps;
+  const size_t visitor = std::exchange(current_, executor);
+  overtaking_ = true;
+  const absl::Cleanup leave = [&] {
+    overtaking_ = false;
+    current_ = visitor;
+    if (lane.Runnable()) BecameRunnable(executor);  // X2
+  };
+  task();
+  return true;
 }
 
 Duration ExecutorSet::BusyTime() {

@@ -21,6 +21,7 @@
 //   X4  Events of an earlier incarnation are ignored.
 
 #include "engine/env/metered_executor.h"
+#include "engine/env/sleeping_executors.h"
 #include "engine/fiber/fiber_set.h"
 #include "sim/delay.h"
 #include "sim/scheduler.h"
@@ -66,7 +67,9 @@ class StopHandler {
   ~StopHandler() = default;
 };
 
-class ExecutorSet final : public env::MeteredExecutor, private EventTarget {
+class ExecutorSet final : public env::MeteredExecutor,
+                          public env::SleepingExecutors,
+                          private EventTarget {
  public:
   ExecutorSet(Scheduler& scheduler, Trace& trace, SimClock& clock, NodeIndex node,
               const ExecutorOptions& options, uint64_t seed, StopHandler& stop_handler);
@@ -88,6 +91,8 @@ class ExecutorSet final : public env::MeteredExecutor, private EventTarget {
   // Takes no time, and gives up by the seed. Other executors may overtake meanwhile.
   bool Spin(Duration span) override;
   std::optional<uint64_t> StepsOf(size_t executor) override;
+  // Refuses one idle executor in four, as one that has not fallen asleep yet.
+  bool RunIfAsleep(size_t executor, absl::FunctionRef<void()> task) override;
   // The spare executor has a core of its own, as the kernel would preempt the others for it.
   std::optional<size_t> Spare() const override { return Count(); }
 

@@ -2,6 +2,7 @@
 // Claims about executors, clocks and entropy (executor.h, clock.h, entropy.h, env.h).
 
 #include "engine/env/env_contract_fixture.h"
+#include "engine/env/sleeping_executors.h"
 
 #include <algorithm>
 #include <memory>
@@ -79,6 +80,29 @@ TEST_P(EnvContract, PostsKeepTheOrderOfCauseAndEffectAcrossSenders) {  // O1
     done.Wait();
     ASSERT_EQ(log.size(), static_cast<size_t>(kSteps));
     for (int i = 0; i < kSteps; ++i) ASSERT_EQ(log[static_cast<size_t>(i)], i + 1);
+  });
+}
+
+// Each round posts a task and then acts for its executor, which must come second, and whose own post must wake that executor.
+TEST_P(EnvContract, WorkForASleepingExecutorFollowsItsPostsAndMayWakeIt) {
+  Run(2, [&](Env& env) {
+    Executor& executor = env.executor();
+    SleepingExecutors* const sleeping = SleepingExecutors::Of(executor);
+    if (sleeping == nullptr) return;  // the interface is optional
+    int posted = 0;                   // touched as executor 1 only
+    for (int round = 1; round <= 50; ++round) {
+      PostTo(executor, 1, [&] { ++posted; });
+      Countdown done(executor, 1);
+      const auto task = [&] {
+        EXPECT_EQ(executor.Current(), 1u);
+        EXPECT_EQ(posted, round);
+        PostTo(executor, 1, [&] { PostTo(executor, 0, [&] { done.Done(); }); });
+      };
+      while (!sleeping->RunIfAsleep(1, task))
+        executor.Park(env.clock().Now() + Duration::Micros(50));
+      EXPECT_EQ(executor.Current(), 0u);
+      done.Wait();
+    }
   });
 }
 

@@ -18,6 +18,7 @@
 #include "engine/families/connection/client_filter.h"
 #include "engine/fiber/gather.h"
 #include "engine/fiber/spawn.h"
+#include "engine/fiber/visit.h"
 #include "engine/node/node.h"
 #include "engine/persist/file_source.h"
 
@@ -294,14 +295,21 @@ void NodeAccess::HandOver(ClientId self, Logins logins, bool affects_clients) {
   env::Executor& executor = node_.env().executor();
   std::vector<PubSub::NameList> ended(node_.executor_count());
   const NodeClients::InPlace in_place(node_.clients());
-  OnEveryExecutor(executor, node_.executor_count(), [&](uint32_t i) {
+  const auto hand_over = [&](uint32_t i) {
     ExecutorState& state = node_.state(i);
     const std::shared_ptr<const acl::Users> before = std::exchange(state.users, current_);
     state.roles = roles_;
     if (i == 0) configured_at_zero_ = configured_;
     state.meter.NoteUsers(state.users, users_with_rates_ != 0);
     if (affects_clients) ended[i] = Adopt(i, *before, self, logins);
-  });
+  };
+  // Adopt may close the sockets of an executor's clients.
+  const auto hand_over_asleep = [&](uint32_t i) {
+    const ClientRegistry& clients = node_.clients().registry(i);
+    return (!affects_clients || clients.begin() == clients.end()) && (hand_over(i), true);
+  };
+  OnExecutors(executor, VisitSleeping(executor, node_.executor_count(), hand_over_asleep),
+              hand_over);
   // One after another: all of them change the same directories.
   for (uint32_t i = 0; i < node_.executor_count(); ++i) {
     if (!ended[i].empty()) OnExecutor(executor, i, [&] { node_.pubsub().Forget(ended[i]); });

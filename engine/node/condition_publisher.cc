@@ -5,6 +5,7 @@
 #include "engine/exec/partition/lock_set.h"
 #include "engine/fiber/gather.h"
 #include "engine/fiber/spawn.h"
+#include "engine/fiber/visit.h"
 
 namespace norn {
 
@@ -38,12 +39,16 @@ void ConditionPublisher::Publish() {
     told_replica_ = condition.replica;
     on_role_(told_replica_);
   }
-  for (uint32_t i = 0; i < executor_.Count(); ++i) {
-    PostCall(executor_, i, [this, i, condition, logs_writes] {
-      states_[i]->AdoptCondition(condition);
-      states_[i]->logs_writes = logs_writes;
-    });
-  }
+  const auto adopt = [this, condition, logs_writes](uint32_t i) {
+    states_[i]->AdoptCondition(condition);
+    states_[i]->logs_writes = logs_writes;
+  };
+  // A new role ends blocked commands, which concerns their sockets.
+  const auto adopt_asleep = [&](uint32_t i) {
+    return states_[i]->blocked_commands.empty() && (adopt(i), true);
+  };
+  for (const uint32_t i : VisitSleeping(executor_, executor_.Count(), adopt_asleep))
+    PostCall(executor_, i, [adopt, i] { adopt(i); });
 }
 
 void ConditionPublisher::PublishAndAwait(bool exclusive) {

@@ -25,6 +25,7 @@
 #include "engine/exec/summary/partition_summary.h"
 #include "engine/fiber/gather.h"
 #include "engine/fiber/spawn.h"
+#include "engine/fiber/visit.h"
 #include "engine/keyspace/deletion_word.h"
 #include "engine/node/active_defrag.h"
 #include "engine/node/condition_publisher.h"
@@ -359,7 +360,7 @@ void Node::WarnOnce(const InexactSet& used) {
 
 // Whoever changes the configuration holds every token.
 void Node::AdoptConfig(const config::Config& config) {
-  OnEveryExecutor(env_.executor(), executor_count(), [&](uint32_t i) {
+  VisitEveryExecutor(env_.executor(), executor_count(), [&](uint32_t i) {
     executors_[i]->state.config = config;
     ApplyToEngine(*executors_[i]);
   });
@@ -367,8 +368,14 @@ void Node::AdoptConfig(const config::Config& config) {
   OnEveryShard([&](uint32_t, Keyspace& keyspace) { ApplyToKeyspace(keyspace, config.options); });
   if (cold_store_ != nullptr) cold_codec_.Adopt(config.options);
   CountAnew(*states_[0]);
-  OnEveryExecutor(env_.executor(), executor_count(),
-                  [this](uint32_t i) { RefreshBudget(*states_[i]); });
+  const auto refresh = [this](uint32_t i) { RefreshBudget(*states_[i]); };
+  // A new budget finds the allocator's counter of the thread on which it is first refreshed.
+  const auto refresh_asleep = [&](uint32_t i) {
+    const bool is_new = !states_[i]->budget.on() && config::BufferBudget(config.options) != 0;
+    return !is_new && (refresh(i), true);
+  };
+  OnExecutors(env_.executor(), VisitSleeping(env_.executor(), executor_count(), refresh_asleep),
+              refresh);
   persistence_->OnConfig();
   client_memory_.Check();
   condition_->Publish();

@@ -14,6 +14,7 @@
 #include "engine/exec/run/subscriptions.h"
 #include "engine/fiber/gather.h"
 #include "engine/fiber/spawn.h"
+#include "engine/fiber/visit.h"
 
 namespace norn {
 namespace {
@@ -72,6 +73,13 @@ void NodeClients::OnEach(const std::function<void(uint32_t executor)>& work) {
   OnEveryExecutor(executor_, states_.size(), work);
 }
 
+void NodeClients::OnEachWithClients(const std::function<void(uint32_t executor)>& work) {
+  const auto has_none = [this](uint32_t i) {
+    return registries_[i]->begin() == registries_[i]->end();
+  };
+  OnExecutors(executor_, VisitSleeping(executor_, states_.size(), has_none), work);
+}
+
 void NodeClients::OnClients(std::span<const uint64_t> ids,
                             const std::function<void(size_t at, ClientHandle&)>& work) {
   const InPlace in_place(*this);
@@ -100,8 +108,10 @@ void NodeClients::OnClients(std::span<const uint64_t> ids,
     std::erase_if(missing, [&part](size_t at) { return std::ranges::binary_search(part, at); });
   }
   if (missing.empty() || executors.size() == states_.size()) return;
-  executors.resize(states_.size());
-  std::iota(executors.begin(), executors.end(), 0U);
+  executors = VisitSleeping(executor_, states_.size(), [&](uint32_t i) {
+    return std::ranges::none_of(
+        missing, [&](size_t at) { return registries_[i]->Find(ClientId{ids[at]}) != nullptr; });
+  });
   found.resize(executors.size());
   OnExecutors(executor_, executors, look);
 }
@@ -171,7 +181,7 @@ ClientInfo NodeClients::Describe(ClientHandle& client) {
 std::vector<ClientInfo> NodeClients::List() {
   std::vector<std::vector<ClientInfo>> parts(states_.size());
   const InPlace in_place(*this);
-  OnEach([&](uint32_t i) {
+  OnEachWithClients([&](uint32_t i) {
     for (const auto& [id, client] : *registries_[i]) {
       if (!client->session().endpoint.forwarded) parts[i].push_back(Describe(*client));
     }
@@ -188,7 +198,7 @@ std::vector<ClientInfo> NodeClients::List() {
 size_t NodeClients::Kill(const std::function<bool(const ClientInfo&)>& wanted, ClientId self) {
   std::vector<size_t> killed(states_.size(), 0);
   const InPlace in_place(*this);
-  OnEach([&](uint32_t i) {
+  OnEachWithClients([&](uint32_t i) {
     for (const auto& [id, client] : *registries_[i]) {
       if (client->session().endpoint.forwarded || !wanted(Describe(*client))) continue;
       client->Kill(/*after_reply=*/client->session().id == self);

@@ -74,6 +74,8 @@ class NodeClients final : public ClientControl {
   ExecutorState& Here() { return *states_[executor_.Current()]; }
   // Parks.
   void OnEach(const std::function<void(uint32_t executor)>& work);
+  // The same, but it may leave out executors without clients.
+  void OnEachWithClients(const std::function<void(uint32_t executor)>& work);
 
   // Calls `work` once for each of `ids` (ascending) that is a client, on its executor, with its position in `ids`. Parks.
   void OnClients(std::span<const uint64_t> ids,

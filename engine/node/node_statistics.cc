@@ -18,6 +18,7 @@
 #include "engine/exec/summary/partition_summary.h"
 #include "engine/exec/wait/wait_reasons.h"
 #include "engine/fiber/gather.h"
+#include "engine/fiber/visit.h"
 #include "engine/node/client_memory.h"
 
 namespace norn {
@@ -343,7 +344,7 @@ HotKeyReport NodeStatistics::GatherHotKeys() {
   if (own == nullptr) return {};
   const Instant now = env_.clock().Now();
   std::vector<HotKeySampler::Window> windows(executor_count());
-  OnEveryExecutor(env_.executor(), executor_count(), [&](uint32_t i) {
+  VisitEveryExecutor(env_.executor(), executor_count(), [&](uint32_t i) {
     if (states_[i]->hot_keys != nullptr) windows[i] = states_[i]->hot_keys->LastWindow(now);
   });
   return own != nullptr ? own->Report(windows) : HotKeyReport();
@@ -351,17 +352,20 @@ HotKeyReport NodeStatistics::GatherHotKeys() {
 
 void NodeStatistics::ResetHotKeys() {
   const Instant now = env_.clock().Now();
-  OnEveryExecutor(env_.executor(), executor_count(), [&](uint32_t i) {
+  VisitEveryExecutor(env_.executor(), executor_count(), [&](uint32_t i) {
     if (states_[i]->hot_keys != nullptr) states_[i]->hot_keys->Reset(now);
   });
 }
 
 void NodeStatistics::Reset() {
-  OnEveryExecutor(env_.executor(), executor_count(), [this](uint32_t i) {
+  VisitEveryExecutor(env_.executor(), executor_count(), [this](uint32_t i) {
     ExecutorStats& stats = states_[i]->stats;
-    const size_t commands = stats.commands.size();
+    std::vector<CommandStats> commands = std::move(stats.commands);
+    for (CommandStats& command : commands) {
+      if (command.calls + command.rejected + command.failed != 0) command = {};
+    }
     stats = ExecutorStats();
-    stats.commands.resize(commands);
+    stats.commands = std::move(commands);
     states_[i]->scripts->ResetStats();
     if (states_[i]->slot_counters != nullptr) *states_[i]->slot_counters = SlotCounters();
     executors_[i].used_memory_peak_bytes = executors_[i].peak_with_requests_bytes = 0;
@@ -381,7 +385,7 @@ void NodeStatistics::Reset() {
 }
 
 void NodeStatistics::ResetLatency(const std::vector<uint32_t>& command_ids) {
-  OnEveryExecutor(env_.executor(), executor_count(), [&](uint32_t i) {
+  VisitEveryExecutor(env_.executor(), executor_count(), [&](uint32_t i) {
     std::vector<CommandStats>& commands = states_[i]->stats.commands;
     for (const uint32_t id : command_ids) commands[id].latency = {};
     if (!command_ids.empty()) return;

@@ -10,8 +10,10 @@
 #include <cerrno>
 #include <ctime>
 #include <memory>
+#include <thread>
 #include <utility>
 
+#include "absl/cleanup/cleanup.h"
 #include "engine/base/check.h"
 #include "server/env/errno_status.h"
 #include "server/env/stack_memory.h"
@@ -147,11 +149,46 @@ void EventLoop::RunFibers() {
   }
 }
 
+bool EventLoop::RunIfAsleep(absl::FunctionRef<void()> task) {
+  Rest asleep = Rest::kAsleep;
+  if (!rest_.compare_exchange_strong(asleep, Rest::kVisited, std::memory_order_acquire))
+    return false;
+  EventLoop* const visitor = std::exchange(current_, this);
+  const absl::Cleanup leave = [this, visitor] {
+    current_ = visitor;
+    const bool has_work = HasWork();
+    rest_.store(Rest::kAsleep, std::memory_order_release);
+    if (has_work) WakeUp();
+  };
+  if (mailbox_.HasMail() || HasWork()) return false;  // O1 of executor.h
+  CountStep();
+  task();
+  return true;
+}
+
+template <typename Wait>
+void EventLoop::Sleep(Wait wait) {
+  rest_.store(Rest::kAsleep, std::memory_order_release);
+  wait();
+  for (Rest asleep = Rest::kAsleep;
+       !rest_.compare_exchange_strong(asleep, Rest::kAwake, std::memory_order_acquire);
+       asleep = Rest::kAsleep) {
+    std::this_thread::yield();  // a visit is short
+  }
+}
+
 void EventLoop::Poll() {
   const bool may_sleep = !HasWork() && mailbox_.PrepareToSleep();
   const Instant deadline = fibers_.NextDeadline();
   const bool in_ring = ring_ != nullptr && ring_->in_use();
-  const int count = in_ring ? WaitInRing(deadline, may_sleep) : WaitForEvents(deadline, may_sleep);
+  int count = 0;
+  if (in_ring) {
+    count = WaitInRing(deadline, may_sleep);
+  } else if (may_sleep) {
+    Sleep([&] { count = WaitForEvents(deadline, /*may_sleep=*/true); });
+  } else {
+    count = WaitForEvents(deadline, /*may_sleep=*/false);
+  }
   mailbox_.MoveTo(tasks_);  // first, so that senders stop waking us
   polled_at_ = now_ = clock_.Now();
   if (may_sleep) pace_.BeginTurn(now_);
@@ -184,7 +221,11 @@ int EventLoop::WaitInRing(Instant deadline, bool may_sleep) {
     PauseRing(std::min(deadline, pace_.next_turn()));
     may_sleep = !HasWork();
   }
-  ring_->SubmitAndWait(may_sleep && !ring_->epoll_ready() ? TimeUntil(deadline) : Duration{});
+  if (may_sleep && !ring_->epoll_ready()) {
+    Sleep([&] { ring_->SubmitAndWait(TimeUntil(deadline)); });
+  } else {
+    ring_->SubmitAndWait({});
+  }
   mailbox_.MoveTo(tasks_);
   ring_->Harvest();
   if (!ring_->epoll_ready()) return 0;

@@ -11,6 +11,7 @@
 //       between epoll_wait and the look at its event.
 //   I2  An idle loop sleeps in the kernel. A thread that posts to a loop that is awake makes no
 //       system call.
+//   I3  Another thread acts for the loop only while the loop's thread is inside Sleep.
 //
 // All calls belong to the loop's own thread unless they say otherwise.
 
@@ -33,6 +34,7 @@
 #include <optional>
 #include <span>
 
+#include "absl/functional/function_ref.h"
 #include "absl/status/status.h"
 
 namespace norn::server {
@@ -76,6 +78,9 @@ class EventLoop final : private SocketRing::Owner {
   void PostRemote(env::Task* task) {
     if (mailbox_.Push(task)) WakeUp();
   }
+
+  // As env::SleepingExecutors::RunIfAsleep. The thread of any other loop.
+  bool RunIfAsleep(absl::FunctionRef<void()> task);
 
   // Runs until Stop on the calling thread, which becomes the loop's thread.
   void Run();
@@ -125,6 +130,11 @@ class EventLoop final : private SocketRing::Owner {
   void CloseWatch(FdWatch& watch);
 
  private:
+  enum class Rest : uint8_t { kAwake, kAsleep, kVisited };
+
+  // Makes the system call `wait`, which may block, and returns when no visitor is left (I3).
+  template <typename Wait>
+  void Sleep(Wait wait);
   void OnRingNews(FdWatch& watch) override;
   // Has epoll report what the ring does not. Returns false, with errno, if the kernel has no room.
   bool Register(FdWatch& watch);
@@ -160,7 +170,8 @@ class EventLoop final : private SocketRing::Owner {
   int wake_fd_ = -1;
   Instant now_;  // when the loop last looked
   Instant polled_at_;
-  std::atomic<uint64_t> steps_{0};  // only this loop writes it
+  std::atomic<uint64_t> steps_{0};  // only this loop writes it, or its visitor
+  std::atomic<Rest> rest_{Rest::kAwake};
   TaskList tasks_;
   FiberSet fibers_;
   TurnPace pace_;

@@ -9,6 +9,7 @@
 
 #include "engine/env/env.h"
 #include "engine/env/metered_executor.h"
+#include "engine/env/sleeping_executors.h"
 #include "server/env/event_loop.h"
 #include "server/env/io_pool.h"
 #include "server/env/log_file.h"
@@ -44,7 +45,10 @@ struct RealEnvOptions {
   bool has_spare_executor = false;  // env::MeteredExecutor::Spare
 };
 
-class RealEnv : public env::Env, public RealAllocator, private env::MeteredExecutor {
+class RealEnv : public env::Env,
+                public RealAllocator,
+                public env::MeteredExecutor,
+                public env::SleepingExecutors {
  public:
   explicit RealEnv(RealEnvOptions options);
   ~RealEnv() override;
@@ -85,6 +89,10 @@ class RealEnv : public env::Env, public RealAllocator, private env::MeteredExecu
   std::optional<uint64_t> StepsOf(size_t executor) override { return loops_[executor]->Steps(); }
   std::optional<size_t> Spare() const override {
     return options_.has_spare_executor ? std::optional(Count()) : std::nullopt;
+  }
+
+  bool RunIfAsleep(size_t executor, absl::FunctionRef<void()> task) override {
+    return loops_[executor]->RunIfAsleep(task);
   }
 
   static EventLoop& Here();

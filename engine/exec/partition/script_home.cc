@@ -6,6 +6,7 @@
 #include "engine/base/check.h"
 #include "engine/exec/partition/script_keys.h"
 #include "engine/fiber/gather.h"
+#include "engine/fiber/visit.h"
 
 namespace norn {
 namespace {
@@ -47,8 +48,7 @@ template <typename Change>
 void ScriptHome::Everywhere(Change change) {
   if (all_.size() == 1) return change(*this);
   OnExecutorFiber(env_.executor(), 0, [&] {
-    OnEveryExecutor(env_.executor(), static_cast<uint32_t>(all_.size()),
-                    [&](uint32_t i) { change(*all_[i]); });
+    VisitEveryExecutor(env_.executor(), all_.size(), [&](uint32_t i) { change(*all_[i]); });
   });
 }
 
@@ -114,13 +114,13 @@ absl::StatusOr<ScriptPtr> ScriptHome::Keep(std::string_view body, bool evictable
   return script;
 }
 
-void ScriptHome::Add(const ScriptPtr& script, bool evictable) {
+void ScriptHome::Add(const ScriptPtr& script, bool evictable, bool declared_keys_only) {
   const auto [at, is_new] = scripts_.try_emplace(script->sha);
   Known& known = at->second;
   if (is_new) {
     known.script = script;
     by_text_.emplace(script->body, script->sha);
-    known.declared_keys_only = NamesDeclaredKeysOnly(script->body);
+    known.declared_keys_only = declared_keys_only;
     script_bytes_ += script->body.size();
     if (evictable) {
       known.evictable = by_use_.insert(by_use_.end(), script->sha);
@@ -166,8 +166,9 @@ void ScriptHome::EvictExcess() {
 void ScriptHome::ChangeAndEvict(const ScriptPtr& added, bool evictable) {
   CHECK(this == all_[0]);  // S3
   std::vector<std::vector<Use>> reported(all_.size());
+  const bool declared_keys_only = added != nullptr && NamesDeclaredKeysOnly(added->body);
   Everywhere([&](ScriptHome& home) {
-    if (added != nullptr) home.Add(added, evictable);
+    if (added != nullptr) home.Add(added, evictable, declared_keys_only);
     reported[static_cast<size_t>(std::ranges::find(all_, &home) - all_.begin())] = home.TakeUses();
   });
   std::vector<Use> uses;
@@ -298,7 +299,7 @@ std::optional<ScriptHome::Seen> ScriptHome::FindLongest() {
   if (all_.size() == 1) {
     look(0);
   } else {
-    OnEveryExecutor(env_.executor(), static_cast<uint32_t>(all_.size()), look);
+    VisitEveryExecutor(env_.executor(), all_.size(), look);
   }
   std::optional<Seen> longest;
   for (std::optional<Seen>& one : seen) {

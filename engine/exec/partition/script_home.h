@@ -121,7 +121,7 @@ class ScriptHome final : public ScriptControl {
   template <typename Change>
   void Everywhere(Change change);
   absl::StatusOr<ScriptPtr> Keep(std::string_view body, bool evictable);
-  void Add(const ScriptPtr& script, bool evictable);
+  void Add(const ScriptPtr& script, bool evictable, bool declared_keys_only);
   void NoteUse(Known& known);
   // A use of a script that an executor reports to executor 0.
   struct Use {
