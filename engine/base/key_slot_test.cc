@@ -2,6 +2,8 @@
 
 #include <gtest/gtest.h>
 
+#include "engine/base/pattern_slot.h"
+
 namespace norn {
 namespace {
 
@@ -28,6 +30,15 @@ TEST(KeySlot, AHashTagDecidesAlone) {
 TEST(KeySlot, WithoutOneTheWholeKeyDecides) {
   for (const char* key : {"plain", "foo{}{bar}", "foo{bar", "foo}bar", "}{", "{", "{}"}) {
     EXPECT_EQ(HashTagOf(key), key);
+  }
+}
+
+TEST(KeySlot, APatternHasOneIfItsTagPrecedesEveryWildcard) {
+  for (const char* pattern : {"{a}*", "x{a}?", "{a}{b}*", "{a}"}) {
+    EXPECT_EQ(SlotOfPattern(pattern), KeySlot("a")) << pattern;
+  }
+  for (const char* pattern : {"*{a}", "{a*}", "{[a]}", "{\\a}", "{}{a}*", "{a", "a*", ""}) {
+    EXPECT_EQ(SlotOfPattern(pattern), std::nullopt) << pattern;
   }
 }
 

@@ -134,7 +134,8 @@ enum class FewPartitions : uint8_t {
   kOfEndedShardChannels,  // the same for shard channels
   kOfCountedChannels,     // the channels from word 2 on
   kOfSlot,                // the slot in word 2
-  kOfTracking,            // all if the client tracks prefixes, else any one
+  kOfPattern,   // the slot that the pattern in word 1 fixes, if any; also in a transaction
+  kOfTracking,  // all if the client tracks prefixes, else any one
 };
 
 // Where the keys stand among the words (the fields of COMMAND INFO's key specifications).

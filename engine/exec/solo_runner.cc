@@ -167,7 +167,7 @@ void SoloRunner::RunInSteps(CommandRef command, Session& session, ReplyWriter& r
 bool SoloRunner::RunOnFewPartitions(CommandRef command, Session& session, ReplyWriter& reply) {
   if (state_.summary == nullptr) return false;
   const FewPartitions which = command.spec->few_partitions;
-  if (which == FewPartitions::kAll) return false;
+  if (which == FewPartitions::kAll || which == FewPartitions::kOfPattern) return false;
   const bool counts_keys = which == FewPartitions::kKeyCount || which == FewPartitions::kRandomKey;
   if (!counts_keys && which != FewPartitions::kFigures) {
     const std::vector<uint32_t> partitions = FewPartitionsOf(command, session, state_.view());

@@ -560,14 +560,19 @@ void Db::Unwatch(const Key& key) { keyspace_->watch().Unwatch(index_, key.bytes)
 
 // ---- the whole ----
 
+bool Db::IsBlank() const {
+  return Size() == 0 && contents_.UsedBytes() == 0 && !contents_.tables.snapshot_running();
+}
+
 void Db::Clear(Free when) {
+  keyspace_->tracking().ChangedAll();
+  keyspace_->NoteDbChange(index_);
+  if (IsBlank()) return;
   keyspace_->watch().BumpIf(index_, [this](std::string_view key) {
     return static_cast<bool>(Peek(keyspace_->MakeKey(key)));
   });
   keyspace_->waits().TouchAll(index_);
   if (!NORN_PLANTED("flush-unheard")) keyspace_->open_reads().BeforeAll();
-  keyspace_->tracking().ChangedAll();
-  keyspace_->NoteDbChange(index_);
   keyspace_->stats().changes += Size();
   keyspace_->BeforeKeyCountChange();
   DbContents old(std::move(contents_));

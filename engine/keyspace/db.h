@@ -203,6 +203,8 @@ class Db {
   // memory to Keyspace::ReclaimSome.
   enum class Free { kNow, kLater };
   void Clear(Free when);
+  // Tells whether the database holds nothing: no key, no memory and no part of a snapshot.
+  bool IsBlank() const;
   // Any live entry, all equally likely; empty when none. Deletes the expired ones that it meets.
   EntryRef Random(Prng& prng, const Moment& moment);
   // Any entry for eviction to look at, expired or not; only those with a deadline if `volatile_only`. Touches nothing.

@@ -42,6 +42,15 @@ const Db* Keyspace::FindDb(DbIndex index) const {
 
 void Keyspace::SwapDb(DbIndex a, DbIndex b, const Moment& moment) {
   if (a == b) return;
+  ++stats_->changes;
+  tracking_.ChangedAll();
+  NoteDbChange(a);
+  NoteDbChange(b);
+  const auto is_blank = [this](DbIndex index) {
+    const Db* const db = FindDb(index);
+    return db == nullptr || db->IsBlank();
+  };
+  if (is_blank(a) && is_blank(b)) return;
   const auto exists = [&](DbIndex index, std::string_view key) {
     return static_cast<bool>(db(index).Lookup(MakeKey(key), moment));
   };
@@ -55,23 +64,19 @@ void Keyspace::SwapDb(DbIndex a, DbIndex b, const Moment& moment) {
   watch_.BumpIf(b, changed);
   waits_.TouchAll(a);
   waits_.TouchAll(b);
-  tracking_.ChangedAll();
   open_reads_.BeforeAll();
   BeforeKeyCountChange();
-  NoteDbChange(a);
-  NoteDbChange(b);
   ++dataset_version_;
   late_values_.Forget();
   std::swap(db(a).index_, db(b).index_);
   std::swap(dbs_[a.value], dbs_[b.value]);
   first_db_ = dbs_[0].get();
-  ++stats_->changes;
 }
 
 size_t Keyspace::Flush(Db::Free when) {
   const size_t keys = KeyCount();
   if (when == Db::Free::kNow) evicted_keys_.Clear();  // else ReclaimSome does
-  for (auto& db : dbs_) {
+  for (const auto& db : UsedDbs()) {
     if (db != nullptr) db->Clear(when);
   }
   return keys;

@@ -2,6 +2,7 @@
 
 #include <algorithm>
 
+#include "engine/base/pattern_slot.h"
 #include "engine/command/table.h"
 #include "engine/families/keys/scan_commands.h"
 
@@ -47,6 +48,10 @@ std::vector<uint32_t> PartitionsOf(const CommandRef& command, const KeyspaceView
 
 std::vector<uint32_t> OwnPartitionsOf(const CommandRef& command, const KeyspaceView& view) {
   const CommandSpec& spec = *command.spec;
+  if (spec.few_partitions == FewPartitions::kOfPattern && view.map().slots) {
+    if (const std::optional<SlotId> slot = SlotOfPattern(command.words[1]))
+      return {view.map().ShardOfSlot(*slot)};
+  }
   if (spec.placement == Placement::kAllShards) return EveryPartition(view.shard_count());
   if (spec.placement == Placement::kScan) {
     std::vector<uint32_t> partitions = EveryPartition(view.shard_count());

@@ -5,12 +5,14 @@
 
 #include "engine/base/check.h"
 #include "engine/base/plant.h"
+#include "engine/structs/prefetch.h"
 
 namespace norn {
 namespace {
 
 // A set that has released its locks for scripts this often takes the script lock.
 constexpr int kDisplacementsMax = 3;
+constexpr size_t kLocksAhead = 8;
 // How often a waiting script serves visits, and checks whether it has become busy.
 constexpr Duration kWaitingScriptTick = Duration::Millis(5);
 
@@ -48,6 +50,12 @@ BusyWith LockSet::Take(const std::vector<uint32_t>& wanted, bool refusable) {
     }
     if (next == wanted.size()) break;
     CHECK(next == 0 || wanted[next - 1] < wanted[next]);
+    // An atomic instruction waits for its cache line, so the misses would not overlap.
+    if (next + kLocksAhead < wanted.size()) {
+      Partition& ahead = *partitions_[wanted[next + kLocksAhead]];
+      Prefetch(&ahead.lock());
+      Prefetch(&ahead.copy_versions());
+    }
     const bool holds_any = !held_.empty() || script_lock_ != nullptr;
     const BusyWith busy = partitions_[wanted[next]]->lock().Take(
         executor_, refusable, patience, holds_any ? &on_give_back : nullptr);

@@ -4,6 +4,7 @@
 #include <exception>
 #include <utility>
 
+#include "absl/container/flat_hash_set.h"
 #include "engine/base/check.h"
 #include "engine/base/cover.h"
 #include "engine/base/plant.h"
@@ -194,9 +195,9 @@ BlockedCommand::BlockedCommand(ExecutorState& state, const CommandRef& command, 
   for (auto& [at, text] : wait.reread) words_[at] = reread_.emplace_back(std::move(text));
   command_.words = words_.data();
   if (partitions_.size() == 1) command_.partition = partitions_[0];
+  absl::flat_hash_set<std::string_view> seen;  // never iterated
   for (const std::string_view key : wait.keys) {
-    const bool twice = std::ranges::any_of(wanted_, [&](const Wanted& w) { return w.key == key; });
-    if (twice) continue;
+    if (wait.keys.size() > 1 && !seen.insert(key).second) continue;
     const uint32_t partition = state.key_map.ShardOf(state.key_map.MakeKey(key));
     Wanted wanted{.key = std::string(key), .partition = partition, .place = {}};
     wanted.place = state.keyspaces[partition]->waits().Add(db_, key, *this);

@@ -55,7 +55,7 @@ void EraseExpiredFields(CommandContext& c, const Key& key,
 
 void EraseAllExpiredFields(CommandContext& c, const Key& key) {
   const EntryRef found = HashToClean(c, key);
-  if (!found) return;
+  if (!found || FieldExpiryOf(*found) > c.moment.now_ms) return;
   std::vector<std::string> names;
   HashReader(*found, INT64_MIN).ForEach([&](const HashField& field) {
     if (IsFieldDue(field, c.moment.now_ms)) names.push_back(field.name.ToString());

@@ -11,6 +11,7 @@
 #include "engine/command/arguments.h"
 #include "engine/command/collection_scan.h"
 #include "engine/command/command_budget.h"
+#include "engine/command/distinct_draw.h"
 #include "engine/command/repeated_draw.h"
 #include "engine/command/typed_key.h"
 #include "engine/families/hashes/expired_fields.h"
@@ -92,6 +93,17 @@ bool TakeForCopyOf(CommandContext& c, const HashField& field) {
 std::vector<NameAndValue> DrawDifferent(CommandContext& c, const HashReader& reader, size_t count,
                                         Prng& prng) {
   std::vector<NameAndValue> drawn;
+  if (reader.is_table() && IsFewToDraw(count, reader.size())) {
+    std::optional<HashField> field;
+    const auto draw = [&]() -> std::optional<std::string> {
+      field = reader.Random(prng);
+      if (!field || !TakeForCopyOf(c, *field)) return std::nullopt;
+      return field->name.ToString();
+    };
+    const auto keep = [&](const std::string&) { drawn.push_back(CopyOf(*field)); };
+    if (DrawDistinct(count, draw, keep) || c.memory.refused()) return drawn;
+    drawn.clear();  // most fields have expired
+  }
   size_t seen = 0;
   // Reservoir sampling (Vitter 1985): what has expired does not count, so the number is known only at the end.
   reader.ForEach([&](const HashField& field) {

@@ -116,6 +116,18 @@ TEST_F(HashCommands, RandomFields) {
   EXPECT_EQ(Run("HRANDFIELD h 1 WITHVALUES").items[0].items.size(), 2u);
 }
 
+TEST_F(HashCommands, AFewOfManyDifferAndReachAll) {
+  for (int i = 0; i < 800; ++i) Run(fmt::format("HSET k e{0} {0}", i));
+  std::set<std::string> all;
+  for (int draw = 0; draw < 200; ++draw) {
+    std::set<std::string> names;
+    for (const ReplyValue& item : Run("HRANDFIELD k 100").items) names.insert(item.text);
+    ASSERT_EQ(names.size(), 100u);
+    all.merge(names);
+  }
+  EXPECT_EQ(all.size(), 800u);
+}
+
 TEST_F(HashCommands, ScanVisitsAll) {
   for (int i = 0; i < 1000; ++i) Run(fmt::format("HSET h f{} {}", i, i));
   std::set<std::string> seen;

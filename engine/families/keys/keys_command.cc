@@ -4,15 +4,18 @@
 // slice. From its first pause on, it hears of every write (open_reads.h): for a key that the walk has not reached, it notes whether
 // the key was there before. The walk leaves those keys out, and the notes answer for them.
 
+#include <algorithm>
 #include <deque>
 #include <map>
 #include <new>
+#include <optional>
 #include <string>
 #include <utility>
 #include <vector>
 
 #include "engine/base/glob.h"
 #include "engine/base/knob.h"
+#include "engine/base/pattern_slot.h"
 #include "engine/base/plant.h"
 #include "engine/base/work.h"
 #include "engine/command/arguments.h"
@@ -24,15 +27,26 @@ namespace {
 
 constexpr Knob kListedInSlice("scan-keys", 2048);
 
-bool MatchesPattern(const CommandContext& c, std::string_view key) {
-  return c.word(1) == "*" || GlobMatch(c.word(1), key);
-}
+class KeyPattern {
+ public:
+  explicit KeyPattern(std::string_view pattern)
+      : prefix_(LiteralPrefixOf(pattern)), rest_(pattern.substr(prefix_.size())), whole_(pattern) {}
+
+  bool Matches(std::string_view key) const {
+    return key.starts_with(prefix_) && (rest_ == "*" || GlobMatch(whole_, key));
+  }
+
+ private:
+  const std::string_view prefix_;
+  const std::string_view rest_;
+  const std::string_view whole_;
+};
 
 // How far the walk of one shard is, and what was written ahead of it. It is made and destroyed under the shard's token.
 class ShardListing final : public OpenRead {
  public:
-  ShardListing(const CommandContext& c, Keyspace& keyspace)
-      : c_(c), db_(c.session.db), keyspace_(keyspace) {
+  ShardListing(const CommandContext& c, const KeyPattern& pattern, uint32_t shard)
+      : shard(shard), c_(c), pattern_(pattern), db_(c.session.db), keyspace_(c.keys.shard(shard)) {
     keyspace_.open_reads().Open(*this);
   }
   ~ShardListing() { keyspace_.open_reads().Close(*this); }
@@ -43,12 +57,13 @@ class ShardListing final : public OpenRead {
     if (db != db_ || walked || outdated || HasPassed(key)) return;
     if (NORN_PLANTED("keys-torn")) return;
     if (before != nullptr && before->IsSaved()) return;  // V1 of engine/tier/rules.md
-    if (!MatchesPattern(c_, key.bytes) || keyspace_.Hides(key.bytes)) return;
+    if (!pattern_.Matches(key.bytes) || keyspace_.Hides(key.bytes)) return;
     const bool was_there = before != nullptr && !before->ExpiredAt(c_.moment.expired_up_to_ms());
     if (!written.contains(key.bytes)) written.emplace(key.bytes, was_there);
   }
   void BeforeAll() override { outdated |= !walked; }
 
+  const uint32_t shard;
   uint64_t cursor = 0;
   bool walked = false;
   bool outdated = false;
@@ -62,24 +77,33 @@ class ShardListing final : public OpenRead {
   }
 
   const CommandContext& c_;
+  const KeyPattern& pattern_;
   const DbIndex db_;
   Keyspace& keyspace_;
 };
 
 class KeyListing {
  public:
-  // Requires every token, and so does the destructor.
-  explicit KeyListing(CommandContext& c) : c_(c) {
-    for (uint32_t shard = 0; shard < c.keys.shard_count(); ++shard) {
-      shards_.emplace_back(c, c.keys.shard(shard));
+  // Requires the tokens of the command, and so does the destructor. A shard that is empty now has no key to list.
+  explicit KeyListing(CommandContext& c)
+      : c_(c),
+        pattern_(c.word(1)),
+        slot_(c.keys.map().slots ? SlotOfPattern(c.word(1)) : std::nullopt) {
+    const uint32_t first = slot_ ? c.keys.map().ShardOfSlot(*slot_) : 0;
+    const uint32_t end = slot_ ? first + 1 : c.keys.shard_count();
+    for (uint32_t shard = first; shard < end; ++shard) {
+      const Db* const db = c.keys.shard(shard).FindDb(c.session.db);
+      if (db == nullptr || (slot_ ? db->CountInSlot(*slot_) : db->Size()) == 0) continue;
+      shards_.emplace_back(c, pattern_, shard);
+      if (slot_) shards_.back().cursor = uint64_t{slot_->value} << Db::kScanCursorBits;
     }
   }
 
   // Replies each key, and returns how many. May end with the token of only one shard.
   size_t ListAll() {
-    for (uint32_t shard = 0; shard < shards_.size(); ++shard) {
+    for (ShardListing& listing : shards_) {
+      const uint32_t shard = listing.shard;
       if (paused_) c_.by_key->HoldOnly(shard, /*yields=*/false);
-      ShardListing& listing = shards_[shard];
       while (!listing.walked || !listing.written.empty()) {
         if (c_.by_key != nullptr && unpaused_ >= kListedInSlice.value()) Pause(shard);
         if (listing.outdated) c_.by_key->StartAgain();
@@ -111,15 +135,19 @@ class KeyListing {
     size_t visited = 0;
     const auto visit = [&](const Entry& entry) {
       ++visited;
-      if (!MatchesPattern(c_, entry.key()) || keyspace.Hides(entry.key())) return;
+      if (!pattern_.Matches(entry.key()) || keyspace.Hides(entry.key())) return;
       if (!entry.ExpiredAt(c_.moment.expired_up_to_ms())) {
         if (!listing.written.contains(entry.key())) List(entry.key());
       } else if (ErasesExpired(c_)) {
         expired.emplace_back(entry.key());
       }
     };
-    listing.cursor = std::as_const(db).Scan(listing.cursor, kListedInSlice.value(), visit);
-    listing.walked = listing.cursor == 0;
+    // With the count of its keys, the scan of a slot ends behind that slot.
+    const size_t count =
+        std::clamp<size_t>(slot_ ? db.CountInSlot(*slot_) : SIZE_MAX, 1, kListedInSlice.value());
+    listing.cursor = std::as_const(db).Scan(listing.cursor, count, visit);
+    listing.walked =
+        listing.cursor == 0 || (slot_ && listing.cursor >> Db::kScanCursorBits != slot_->value);
     for (const std::string& key : expired) db.FindKey(c_.keys.MakeKey(key), WithoutTouch(c_));
     return visited;
   }
@@ -135,6 +163,8 @@ class KeyListing {
   }
 
   CommandContext& c_;
+  const KeyPattern pattern_;
+  const std::optional<SlotId> slot_;  // of all matches, in a cluster
   std::deque<ShardListing> shards_;
   size_t listed_ = 0;
   size_t unpaused_ = 0;  // keys handled since the last pause

@@ -45,7 +45,7 @@ size_t ReplyHistograms(CommandContext& c, const CommandSpec& spec, const Executo
 }  // namespace
 
 void LatencyHistogram(CommandContext& c) {
-  const ExecutorStats stats = c.node.GatherStats().totals;
+  const ExecutorStats stats = c.node.GatherSomeStats({.from_summary = c.next != nullptr}).totals;
   const ReplyWriter::Deferred begun = c.reply.BeginDeferred();
   size_t replied = 0;
   if (c.count() == 2) {

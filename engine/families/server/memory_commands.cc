@@ -85,6 +85,10 @@ size_t ReplyTail(ReplyWriter& reply, const MemoryReport& memory) {
   return 21;
 }
 
+NodeStats MemoryFigures(CommandContext& c) {
+  return c.node.GatherSomeStats({.details = false, .from_summary = c.next != nullptr});
+}
+
 std::string Diagnosis(const MemoryReport& memory) {
   constexpr uint64_t kTooSmallBytes = 5 << 20;
   constexpr double kHighPeak = 1.5;
@@ -112,7 +116,7 @@ std::string Diagnosis(const MemoryReport& memory) {
 }  // namespace
 
 void MemoryStats(CommandContext& c) {
-  const NodeStats stats = c.node.GatherStats();
+  const NodeStats stats = MemoryFigures(c);
   const MemoryReport memory = ReportMemory(stats);
   const ReplyWriter::Deferred begun = c.reply.BeginDeferred();
   size_t fields = ReplyHead(c.reply, memory, stats.scripts);
@@ -122,11 +126,11 @@ void MemoryStats(CommandContext& c) {
 }
 
 void MemoryDoctor(CommandContext& c) {
-  c.reply.Verbatim("txt", Diagnosis(ReportMemory(c.node.GatherStats())));
+  c.reply.Verbatim("txt", Diagnosis(ReportMemory(MemoryFigures(c))));
 }
 
 void MemoryMallocStats(CommandContext& c) {
-  const MemoryReport memory = ReportMemory(c.node.GatherStats());
+  const MemoryReport memory = ReportMemory(MemoryFigures(c));
   if (memory.mapped_bytes == 0) {
     return c.reply.Bulk("Stats not supported for the current allocator");
   }

@@ -1,6 +1,7 @@
 // The commands of one set.
 
 #include <algorithm>
+#include <optional>
 #include <string>
 #include <vector>
 
@@ -8,6 +9,7 @@
 #include "engine/command/arguments.h"
 #include "engine/command/collection_scan.h"
 #include "engine/command/command_budget.h"
+#include "engine/command/distinct_draw.h"
 #include "engine/command/node_control.h"
 #include "engine/command/pop_words.h"
 #include "engine/command/repeated_draw.h"
@@ -57,22 +59,17 @@ std::vector<std::string> DrawDifferent(const SetReader& reader, size_t count, Pr
   return drawn;
 }
 
-// A few out of many are found quicker by drawing again where one comes twice.
-std::vector<std::string> DrawFew(const SetReader& reader, size_t count, Prng& prng) {
-  std::vector<std::string> drawn;
-  while (drawn.size() < count) {
-    std::string member = reader.Random(prng).ToString();
-    if (std::find(drawn.begin(), drawn.end(), member) == drawn.end()) {
-      drawn.push_back(std::move(member));
-    }
-  }
-  return drawn;
-}
-
 std::vector<std::string> Draw(const SetReader& reader, size_t count, Prng& prng) {
-  constexpr size_t kFewMax = 32;
-  const bool few = count <= kFewMax && count * kFewMax < reader.size();
-  return few ? DrawFew(reader, count, prng) : DrawDifferent(reader, count, prng);
+  // A packed set is walked for each draw.
+  constexpr size_t kPackedDrawsMax = 4;
+  const bool seeks = reader.form() == SetForm::kListpack || reader.form() == SetForm::kCompact;
+  if (IsFewToDraw(count, reader.size()) && (!seeks || count <= kPackedDrawsMax)) {
+    std::vector<std::string> drawn;
+    const auto draw = [&] { return std::optional(reader.Random(prng).ToString()); };
+    if (DrawDistinct(count, draw, [&](const std::string& member) { drawn.push_back(member); }))
+      return drawn;
+  }
+  return DrawDifferent(reader, count, prng);
 }
 
 void PopOne(CommandContext& c) {

@@ -150,6 +150,18 @@ TEST_F(SetCommands, RandomMembers) {
   EXPECT_EQ(drawn, (Names{"a", "b", "c"}));
 }
 
+TEST_F(SetCommands, AFewOfManyDifferAndReachAll) {
+  for (int i = 0; i < 800; ++i) Run(fmt::format("SADD k e{0}", i));
+  std::set<std::string> all;
+  for (int draw = 0; draw < 200; ++draw) {
+    std::set<std::string> names;
+    for (const ReplyValue& item : Run("SRANDMEMBER k 100").items) names.insert(item.text);
+    ASSERT_EQ(names.size(), 100u);
+    all.merge(names);
+  }
+  EXPECT_EQ(all.size(), 800u);
+}
+
 TEST_F(SetCommands, WhatIsRandomIsRepeatedAsItWas) {
   Run("SADD s a b c");
   TakeEffects();

@@ -151,6 +151,7 @@ std::optional<Items> Sorted(CommandContext& c, EntryRef found, SortWords& sort,
   if (!read) return std::nullopt;
   Items items = *std::move(read);
   if (sort.unsorted && !is_set) return items;
+  const Range range = Within(sort, items.size());
   if (!sort.unsorted) {
     // Equal texts stay as they came, and a set's members come in another order on each node.
     if (is_set && OrderOf(sort) == SortBy::kText) SortItems(items, SortBy::kElement, false);
@@ -160,9 +161,8 @@ std::optional<Items> Sorted(CommandContext& c, EntryRef found, SortWords& sort,
                             : "ERR One or more scores can't be converted into double");
       return std::nullopt;
     }
-    SortItems(items, OrderOf(sort), sort.descending);
+    SortItems(items, OrderOf(sort), sort.descending, range.first + range.count);
   }
-  const Range range = Within(sort, items.size());
   items.resize(range.first + range.count);
   items.erase(items.begin(), items.begin() + static_cast<std::ptrdiff_t>(range.first));
   return items;

@@ -34,6 +34,13 @@ TEST_F(SortCommands, NumbersAndText) {
            {"SORT k", "-WRONGTYPE Operation against a key holding the wrong kind of value"}});
 }
 
+TEST_F(SortCommands, AShortLimitIsPartOfTheWholeOrder) {
+  for (int i = 0; i < 100; ++i) Run("RPUSH l " + std::to_string(i * 37 % 50));
+  Session({{"SORT l LIMIT 1 4", "[$0, $1, $1, $2]"},
+           {"SORT l DESC LIMIT 0 3", "[$49, $49, $48]"},
+           {"SORT l ALPHA LIMIT 3 2", "[$1, $10]"}});
+}
+
 TEST_F(SortCommands, NumbersAreReadAsCReadsThem) {
   Session({{"RPUSH l 0x10 1e1 \" 3\" \"\" inf -inf", ":6"},
            {"SORT l", "[$-inf, $, $ 3, $1e1, $0x10, $inf]"},

@@ -5,6 +5,8 @@
 #include <cmath>
 #include <cstdlib>
 
+#include "engine/base/number.h"
+
 namespace norn {
 namespace {
 
@@ -32,14 +34,21 @@ int Compare(const SortItem& a, const SortItem& b, SortBy by) {
 
 }  // namespace
 
-void SortItems(std::span<SortItem> items, SortBy by, bool descending) {
-  std::stable_sort(items.begin(), items.end(), [&](const SortItem& a, const SortItem& b) {
+void SortItems(std::span<SortItem> items, SortBy by, bool descending, size_t count) {
+  const auto before = [&](const SortItem& a, const SortItem& b) {
     const int compared = Compare(a, b, by);
     return descending ? compared > 0 : compared < 0;
-  });
+  };
+  // In the other orders, items that compare equal have the same element.
+  if (by != SortBy::kText && count < items.size() / 4) {
+    std::ranges::partial_sort(items, items.begin() + static_cast<std::ptrdiff_t>(count), before);
+  } else {
+    std::ranges::stable_sort(items, before);
+  }
 }
 
 std::optional<double> SortNumber(std::string_view text) {
+  if (const std::optional<int64_t> integer = ParseInt64(text)) return static_cast<double>(*integer);
   const std::string digits(text.substr(0, text.find('\0')));
   char* end = nullptr;
   errno = 0;

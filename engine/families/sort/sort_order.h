@@ -2,6 +2,8 @@
 // Elements with what they are ordered by. Ties are broken so that the order never depends on how a value is stored where that
 // can be helped: by the elements' bytes among equal numbers; among equal texts they stay as they came.
 
+#include <cstddef>
+#include <cstdint>
 #include <optional>
 #include <span>
 #include <string>
@@ -19,7 +21,8 @@ struct SortItem {
 enum class SortBy { kNumber, kElement, kText };
 
 // Valkey: compares bytes, whatever the locale.
-void SortItems(std::span<SortItem> items, SortBy by, bool descending);
+// Only the first `count` items are in order afterwards.
+void SortItems(std::span<SortItem> items, SortBy by, bool descending, size_t count = SIZE_MAX);
 
 // The number that an element or a weight is, as strtod reads it: blanks before it, hexadecimal and infinities included, nothing
 // at all is 0. nullopt: it is none, or out of range.

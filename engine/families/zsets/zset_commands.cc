@@ -8,6 +8,7 @@
 #include "engine/command/arguments.h"
 #include "engine/command/collection_scan.h"
 #include "engine/command/command_budget.h"
+#include "engine/command/distinct_draw.h"
 #include "engine/command/repeated_draw.h"
 #include "engine/command/typed_key.h"
 #include "engine/families/zsets/zset_handlers.h"
@@ -161,10 +162,21 @@ void ReplyRank(CommandContext& c, bool from_highest) {
 }
 
 // Replies `count` different members, or all there are; each choice equally likely.
-void ReplyDifferent(const ZsetReader& reader, size_t count, Prng& prng, MemberReply& reply) {
+void ReplyDifferent(CommandContext& c, const ZsetReader& reader, size_t count, Prng& prng,
+                    MemberReply& reply) {
   size_t left = reader.size();
   count = std::min(count, left);
   reply.Begin(count);
+  std::vector<size_t> ranks;
+  const auto draw = [&] { return std::optional<size_t>(prng.Below(left)); };
+  if (IsFewToDraw(count, left) && c.memory.Take(count * 4 * sizeof(size_t)) &&
+      DrawDistinct(count, draw, [&](size_t rank) { ranks.push_back(rank); })) {
+    for (const size_t rank : ranks) {
+      reader.Visit({rank, 1}, ZsetReader::Direction::kUp,
+                   [&](const ZsetMember& member) { return reply.Add(member), true; });
+    }
+    return;
+  }
   reader.ForEach([&](const ZsetMember& member) {
     if (prng.Below(left--) >= count) return;
     reply.Add(member);
@@ -184,7 +196,7 @@ void RandMembers(CommandContext& c, int64_t count, bool with_scores) {
     });
   }
   if (!*found || count == 0) return reply.Begin(0);
-  ReplyDifferent(ZsetReader(**found), static_cast<size_t>(count), PrngFor(c, key), reply);
+  ReplyDifferent(c, ZsetReader(**found), static_cast<size_t>(count), PrngFor(c, key), reply);
 }
 
 }  // namespace

@@ -191,6 +191,18 @@ TEST_F(ZsetCommands, RandomMembers) {
   Session({{"ZRANDMEMBER nosuch", "nil"}, {"ZRANDMEMBER nosuch 2", "[]"}});
 }
 
+TEST_F(ZsetCommands, AFewOfManyDifferAndReachAll) {
+  for (int i = 0; i < 800; ++i) Run(fmt::format("ZADD k {0} e{0}", i));
+  std::set<std::string> all;
+  for (int draw = 0; draw < 200; ++draw) {
+    std::set<std::string> names;
+    for (const ReplyValue& item : Run("ZRANDMEMBER k 100").items) names.insert(item.text);
+    ASSERT_EQ(names.size(), 100u);
+    all.merge(names);
+  }
+  EXPECT_EQ(all.size(), 800u);
+}
+
 TEST_F(ZsetCommands, Resp3) {
   Run("ZADD z 1.5 a");
   session().resp = Resp::k3;
