@@ -260,7 +260,7 @@ inline constexpr std::array<PlantStory, kPlants.size()> kPlantStories = {{
     {"search-catalog-drops", "scenarios/search/documents_in_transactions.toml", "replies_true or inner_rules"},
     {"unserved-stops", "scenarios/production/contention.toml", "connection"},
     {"eviction-unheard", "scenarios/production/caches.toml", "replies_true"},
-    {"saved-to-end", "scenarios/durability/save_points.toml", "copies_equal", 18},
+    {"saved-to-end", "scenarios/durability/save_points.toml", "copies_equal"},
     {"archive-merge-flushes", "scenarios/production/archive_owners.toml", "replies_true"},
     {"release-first", "scenarios/production/contention.toml", "continue_along_history or copies_equal"},
     {"release-first-multi", "scenarios/production/contention.toml", "continue_along_history or copies_equal"},

@@ -5,6 +5,7 @@
 #include <algorithm>
 #include <optional>
 #include <string>
+#include <string_view>
 #include <vector>
 
 #include "engine/config/words.h"
@@ -87,6 +88,34 @@ void AwaitSavePoints(Site& site, const std::vector<size_t>& nodes) {
   }
 }
 
+void SendToAll(Site& site, const std::vector<size_t>& nodes, std::string_view line) {
+  for (const size_t node : nodes) {
+    if (!site.is_proxy(node)) Caller(site, kOrderTimeout).Ask(node, line);
+  }
+}
+
+// Adds an element that only the log after a cut has. A slow snapshot is still running when the nodes stop.
+void WriteDuringSnapshots(Stage& stage, const std::vector<size_t>& nodes, bool has_log) {
+  SendToAll(stage.site, nodes, has_log ? "BGREWRITEAOF" : "BGSAVE");
+  TagClient client(stage.site, kOrderTimeout);
+  for (int attempt = 0; attempt < 3; ++attempt) {
+    if (client.Try(0, {{"RPUSH", stage.tags[0] + "last", "x"}}).ok()) return;
+  }
+}
+
+// Replaces the files that an interrupted rewrite has left.
+void RewriteLogs(Site& site, const std::vector<size_t>& nodes) {
+  SendToAll(site, nodes, "BGREWRITEAOF");
+  for (const size_t node : nodes) {
+    if (site.is_proxy(node)) continue;
+    site.Await(CheckId::kCopiesEqual, kRecoveredWithin, [&] {
+      const std::string running =
+          Caller(site, kOrderTimeout).Info(node, "persistence", "aof_rewrite_in_progress");
+      return running == "0" ? "" : fmt::format("unsaved: node{} never ends its rewrite", node);
+    });
+  }
+}
+
 // The manual's step before going back: the earlier release has other defaults for these options.
 void WriteDurabilityOptions(Site& site, size_t node) {
   for (const char* const name : {"appendonly", "target-sync-replicas"}) {
@@ -114,15 +143,20 @@ void CheckFinalRestart(Stage& stage, ScriptSteps& steps) {
   const bool has_files = !site.Option("save", "").empty() || site.Option("appendonly", "") == "yes";
   if (!HasWatcher(site, "restart") || !has_files || stage.CannotHeal() || !stage.stopped.empty())
     return;
-  const Dataset before = AwaitSteadyDataset(site);
-  site.run().EndOutageMeter();
   const std::vector<std::string> releases = config::SplitAtBlanks(site.Option(kReleaseOption, ""));
   const std::vector<size_t> nodes = site.PresentNodes();
   const bool mixes = releases.size() == 2;
-  for (int restarts = mixes ? 2 : 1; restarts > 0; --restarts) {
+  const bool has_log = site.Option("appendonly", "") == "yes";
+  const bool interrupts = !mixes && site.prng().OneIn(2);
+  if (interrupts) WriteDuringSnapshots(stage, nodes, has_log);
+  const Dataset before = AwaitSteadyDataset(site);
+  site.run().EndOutageMeter();
+  const int restarts = mixes || (interrupts && has_log) ? 2 : 1;
+  for (int restart = 0; restart < restarts; ++restart) {
     if (mixes) SwitchReleases(site, releases);
+    if (!mixes && restart > 0) RewriteLogs(site, nodes);
     const Act act = MayKillAll(stage) && !site.prng().OneIn(3) ? Act::kKill : Act::kTerm;
-    if (act == Act::kKill && site.Option("appendonly", "") != "yes") AwaitSavePoints(site, nodes);
+    if (act == Act::kKill && !has_log) AwaitSavePoints(site, nodes);
     site.Together(nodes.size(), [&](size_t i) {
       steps.Perform({.act = act, .node = nodes[i], .lasts = kRestartDownTime});
     });
