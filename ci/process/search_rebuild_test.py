@@ -34,7 +34,8 @@ def begin_slow_rebuild(primary, replica):
     pipeline(primary, [("HSET", f"s:{n}", "v", vector(n, 256)) for n in range(12000)])
     assert ask(primary, SLOW) == "OK"
     wait_for(lambda: replica.info("search")["search_number_of_indexes"] == "1" and replica.ask("DBSIZE") == primary.ask("DBSIZE"), "the index")
-    assert replica.ask("DEBUG", "RELOAD") == "OK"
+    with replica.wire(120) as wire:  # the reload takes seconds of CPU time
+        assert wire.run("DEBUG", "RELOAD") == "OK"
     assert rebuilding(replica) == "1"
 
 

@@ -1,7 +1,6 @@
 #include "engine/node/storage/snapshot.h"
 
 #include <algorithm>
-#include <array>
 #include <deque>
 #include <optional>
 
@@ -20,6 +19,7 @@
 #include "engine/keyspace/compressed_copy.h"
 #include "engine/node/storage/cold_read_turns.h"
 #include "engine/node/storage/index_records.h"
+#include "engine/node/storage/library_records.h"
 #include "engine/node/storage/staged_dataset.h"
 #include "engine/node/writes/event_barrier.h"
 #include "engine/persist/paced_commands.h"
@@ -457,23 +457,14 @@ void SnapshotWriter::Credit(uint32_t executor, uint64_t bytes) {
   });
 }
 
-// The code of all libraries may exceed the memory budget, so an RDB is written from the libraries themselves.
 absl::Status SnapshotWriter::WriteHead(Run& run, SnapshotFormat format, std::string_view head,
                                        absl::FunctionRef<absl::Status(std::string_view)> write) {
-  const bool rdb = format == SnapshotFormat::kRdb;
-  if (rdb && run.libraries.empty()) return write(head);
-  absl::Status status = rdb ? write(head.substr(0, run.bytes_before_libraries)) : absl::OkStatus();
-  for (; status.ok() && !run.libraries.empty(); run.libraries.pop_front()) {
-    const std::string_view code = run.libraries.front()->code;
-    ByteBuffer bytes;
-    if (rdb) run.encoders[0].BeginFunction(code.size(), bytes);
-    if (!rdb) AppendCommand(&bytes, std::array<std::string_view, 3>{"FUNCTION", "LOAD", code});
-    status = write(bytes.view());
-    for (size_t at = 0; rdb && status.ok() && at < code.size(); at += kWrittenAtOnceBytes)
-      status = write(code.substr(at, kWrittenAtOnceBytes));
-  }
-  run.libraries.clear();
-  return rdb && status.ok() ? write(head.substr(run.bytes_before_libraries)) : status;
+  std::deque<LibraryPtr> libraries = std::move(run.libraries);
+  if (format != SnapshotFormat::kRdb) return WriteLibraries(libraries, nullptr, write);
+  if (libraries.empty()) return write(head);
+  absl::Status status = write(head.substr(0, run.bytes_before_libraries));
+  if (status.ok()) status = WriteLibraries(libraries, &run.encoders[0], write);
+  return status.ok() ? write(head.substr(run.bytes_before_libraries)) : status;
 }
 
 absl::Status SnapshotWriter::WriteParts(Run& run, const SnapshotRequest& request,
