@@ -248,7 +248,7 @@ def tools(night):
         night.step("ci/process/footprint.py", ["ci/process/footprint.py"], parse=steps.last_counts, limit_s=7200)
 
     def growth() -> None:
-        night.step("ci/process/growth.py", ["ci/process/growth.py"], parse=steps.last_counts, limit_s=7200)
+        night.step("ci/process/cost_growth.py", ["ci/process/cost_growth.py"], parse=steps.last_counts, limit_s=7200)
 
     def kubernetes():
         require_idle()

@@ -1,7 +1,7 @@
 #!/usr/bin/env python3
 """Counts the instructions of every command at two sizes, and reports each cost that grows faster than its job.
 
-growth.md says how. NORN_SERVER names the server, and valgrind must be installed. The last line is `N passed, N failed`.
+cost_growth.md says how. NORN_SERVER names the server, and valgrind must be installed. The last line is `N passed, N failed`.
 """
 
 import argparse
@@ -12,11 +12,11 @@ import signal
 import sys
 from collections.abc import Iterator
 
+from cost_growth_node import Cost, CountedNode
 from footprint import command_flags
 from footprint_forms import Encoder, Form, Row, read_table
-from growth_node import Cost, CountedNode
 
-KNOWN = os.path.join(os.path.dirname(os.path.abspath(__file__)), "growth_known.txt")
+KNOWN = os.path.join(os.path.dirname(os.path.abspath(__file__)), "cost_growth_known.txt")
 FACTOR = 10
 COUNT, LENGTH_BYTES = 600, 30_000  # above the limits of packed collections, whose cost per element grows up to those limits
 FEW, SHORT_BYTES = 5, 50
@@ -112,7 +112,7 @@ def cases(arguments: argparse.Namespace) -> Iterator[tuple[str, str, Form]]:
 
 
 def main() -> int:
-    parser = argparse.ArgumentParser(prog="ci/process/growth.py", description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
+    parser = argparse.ArgumentParser(prog="ci/process/cost_growth.py", description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
     parser.add_argument("--command", metavar="REGEX", default=".*", help="only commands whose whole name matches")
     parser.add_argument("--check", action="append", choices=CHECKS, help="only this check (repeatable)")
     parser.add_argument("--verbose", action="store_true", help="also print the cases that pass")
