@@ -35,10 +35,10 @@ TEST(KeySlot, WithoutOneTheWholeKeyDecides) {
 
 TEST(KeySlot, APatternHasOneIfItsTagPrecedesEveryWildcard) {
   for (const char* pattern : {"{a}*", "x{a}?", "{a}{b}*", "{a}"}) {
-    EXPECT_EQ(SlotOfPattern(pattern), KeySlot("a")) << pattern;
+    EXPECT_EQ(SlotOfTaggedPattern(pattern), KeySlot("a")) << pattern;
   }
   for (const char* pattern : {"*{a}", "{a*}", "{[a]}", "{\\a}", "{}{a}*", "{a", "a*", ""}) {
-    EXPECT_EQ(SlotOfPattern(pattern), std::nullopt) << pattern;
+    EXPECT_EQ(SlotOfTaggedPattern(pattern), std::nullopt) << pattern;
   }
 }
 

@@ -14,7 +14,7 @@ inline std::string_view LiteralPrefixOf(std::string_view pattern) {
 }
 
 // Returns the slot of every match, if the pattern has a whole hash tag before its first wildcard.
-inline std::optional<SlotId> SlotOfPattern(std::string_view pattern) {
+inline std::optional<SlotId> SlotOfTaggedPattern(std::string_view pattern) {
   const std::string_view prefix = LiteralPrefixOf(pattern);
   if (HashTagOf(prefix).size() == prefix.size()) return std::nullopt;
   return KeySlot(prefix);

@@ -49,7 +49,7 @@ std::vector<uint32_t> PartitionsOf(const CommandRef& command, const KeyspaceView
 std::vector<uint32_t> OwnPartitionsOf(const CommandRef& command, const KeyspaceView& view) {
   const CommandSpec& spec = *command.spec;
   if (spec.few_partitions == FewPartitions::kOfPattern && view.map().slots) {
-    if (const std::optional<SlotId> slot = SlotOfPattern(command.words[1]))
+    if (const std::optional<SlotId> slot = SlotOfTaggedPattern(command.words[1]))
       return {view.map().ShardOfSlot(*slot)};
   }
   if (spec.placement == Placement::kAllShards) return EveryPartition(view.shard_count());

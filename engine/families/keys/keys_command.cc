@@ -88,7 +88,7 @@ class KeyListing {
   explicit KeyListing(CommandContext& c)
       : c_(c),
         pattern_(c.word(1)),
-        slot_(c.keys.map().slots ? SlotOfPattern(c.word(1)) : std::nullopt) {
+        slot_(c.keys.map().slots ? SlotOfTaggedPattern(c.word(1)) : std::nullopt) {
     const uint32_t first = slot_ ? c.keys.map().ShardOfSlot(*slot_) : 0;
     const uint32_t end = slot_ ? first + 1 : c.keys.shard_count();
     for (uint32_t shard = first; shard < end; ++shard) {

@@ -1,5 +1,7 @@
 #include "engine/families/sort/sort_pattern.h"
 
+#include "engine/base/pattern_slot.h"
+
 namespace norn {
 
 std::string SortPattern::KeyFor(std::string_view element) const {
@@ -27,10 +29,8 @@ SortPattern ReadSortPattern(std::string_view pattern) {
 }
 
 std::optional<SlotId> SlotOfPattern(std::string_view pattern) {
-  const std::string_view constant = pattern.substr(0, pattern.find_first_of("*?[\\"));
-  const bool has_tag = HashTagOf(constant).data() != constant.data();
-  if (!has_tag && constant.size() < pattern.size()) return std::nullopt;
-  return KeySlot(constant);
+  if (LiteralPrefixOf(pattern) == pattern) return KeySlot(pattern);
+  return SlotOfTaggedPattern(pattern);
 }
 
 }  // namespace norn
