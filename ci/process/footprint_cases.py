@@ -162,7 +162,7 @@ class Player:
         for role, node in zip(("the node", "the replica"), self._nodes):
             if reason := node.kill_reason():
                 failure = Failure("kill", f"{role}: {reason}")
-        if failure or case.form.reader or "fresh" in case.form.marks:
+        if failure or case.form.reader or {"fresh", "held"} & set(case.form.marks):
             self.close()
         return [Failure(each.check, f"{self._step}: {each}") for each in (*self._peak_failures, failure) if each]
 
@@ -204,6 +204,8 @@ class Player:
             node.ask("CONFIG", "SET", "debug-tier-interval", -1)
         node.fill()
         self._await_replica()
+        if "early" not in case.form.marks:  # memory that is freed during a request would lower the growth that the node reports
+            _require(node.has_released_clients, "hang", "the node keeps the memory of closed connections")
 
     def _state(self, case: Case) -> State:
         node = self._nodes[0]

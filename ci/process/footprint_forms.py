@@ -23,7 +23,7 @@ The marks:
   fails    the form gets an error that is not about memory
   direct   the form runs neither in a transaction nor in a script
   fresh    the form leaves something other than keys behind, so its server is replaced
-  held     the form leaves something in its connection, which therefore stays open while lasting growth is measured
+  held     the form leaves something in its connection, which stays open while lasting growth is measured; then its server is replaced
   gate     the gate plays the form
 
 In a form `READER => COMMANDS`, another client first sends READER and never reads. `early` sends READER before the fixture is built, and

@@ -159,6 +159,11 @@ class Node:
             return {name: int(size) << 10 for name, size in re.findall(r"(\w+):\s+(\d+) kB", status.read())}
         return {}
 
+    def has_released_clients(self) -> bool:
+        """Tells whether only the measuring connection is left, and the buffers of the others no longer count."""
+        info = self.info("clients", "memory")
+        return int(info["connected_clients"]) == 1 and int(info["mem_clients_normal"]) < MB // 2
+
     def reset_peaks(self) -> None:
         self.ask("MEMORY", "PURGE")
         self.ask("CONFIG", "RESETSTAT")

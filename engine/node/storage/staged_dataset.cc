@@ -265,10 +265,22 @@ absl::Status StagedDataset::MakeRoom(uint64_t more_bytes) {
   }
 }
 
+// The next command is read before it is checked, so freed pages must not take the room for that.
+uint64_t StagedDataset::ReleasePagesNearLimit(env::Allocator& allocator) {
+  const uint64_t limit = config::MemoryLimit(states_[0]->options());
+  uint64_t resident = allocator.ResidentBytes();
+  released_at_bytes_ = std::min(released_at_bytes_, resident);
+  if (limit != 0 && resident > std::max(limit / 4 * 3, released_at_bytes_ + limit / 64)) {
+    allocator.ReleaseFreedPages();
+    resident = released_at_bytes_ = allocator.ResidentBytes();
+  }
+  return resident;
+}
+
 absl::Status StagedDataset::CheckMemory(uint64_t more_bytes) {
   const config::Options& options = states_[0]->options();
   env::Allocator* const allocator = env::Allocator::Of(state_->env);
-  const uint64_t resident = allocator == nullptr ? 0 : allocator->ResidentBytes();
+  const uint64_t resident = allocator == nullptr ? 0 : ReleasePagesNearLimit(*allocator);
   // The moves that make room may first have to read a page of the file.
   if (states_[0]->tier != nullptr) more_bytes += states_[0]->tier->store().file().page_bytes();
   uint64_t limit = config::MemoryLimit(options);

@@ -80,6 +80,8 @@ class StagedDataset {
 
  private:
   void Swap();  // requires every token
+  // Returns the resident bytes that remain.
+  uint64_t ReleasePagesNearLimit(env::Allocator& allocator);
   // ResourceExhausted: with so much more, the process would be too close to its limit.
   absl::Status CheckMemory(uint64_t more_bytes);
   // Frees what the commands of a log have deleted, and closes the holes. Parks.
@@ -112,6 +114,7 @@ class StagedDataset {
 
   uint64_t applied_ = 0;
   uint64_t unchecked_bytes_ = 0;  // of commands, since the last CheckMemory
+  uint64_t released_at_bytes_ = 0;  // the lowest resident size since pages were last released
   uint64_t grown_bytes_ = 0;      // of the data, likewise
   Instant turn_ends_ = Instant::Never();
 };
