@@ -113,9 +113,9 @@ class StagedDataset {
   void RunScript(const CommandRef& command, ReplyWriter& reply);
 
   uint64_t applied_ = 0;
-  uint64_t unchecked_bytes_ = 0;  // of commands, since the last CheckMemory
+  uint64_t unchecked_bytes_ = 0;    // of commands, since the last CheckMemory
   uint64_t released_at_bytes_ = 0;  // the lowest resident size since pages were last released
-  uint64_t grown_bytes_ = 0;      // of the data, likewise
+  uint64_t grown_bytes_ = 0;        // of the data, likewise
   Instant turn_ends_ = Instant::Never();
 };
 

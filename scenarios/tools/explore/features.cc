@@ -99,12 +99,6 @@ void AddFailovers(Needs /*plan*/, Prng& prng, Scenario* scenario) {
 void AddSlotMoves(Needs /*plan*/, Prng& prng, Scenario* scenario) {
   AddStepsNear({{Act::kSend, "CLUSTER MIGRATESLOTS SLOTSRANGE $slot $slot NODE $id"}, {Act::kMove}},
                prng.Between(2, 5), prng, scenario);
-  // Only all of these together make a small slot move as a large one does: in portions, with its values in pieces.
-  if (scenario->HasReleases() || HasAct(*scenario, Act::kFill) || !prng.OneIn(2)) return;
-  for (const char* const knob : {"held-value-bytes 1", "move-value-bytes 1", "move-portion-keys 1",
-                                 "move-portion-bytes 64", "move-queue-bytes 64"})
-    scenario->drill.knobs.emplace_back(knob);
-  scenario->fleet.link_bytes_per_second = 0;
 }
 
 void AddOptionChanges(Needs /*plan*/, Prng& prng, Scenario* scenario) {

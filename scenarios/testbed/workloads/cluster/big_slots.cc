@@ -1,8 +1,11 @@
 // A slot with thousands of keys or with megabytes moves back and forth (CLUSTER MIGRATESLOTS) while clients write to it. Such a slot is
 // copied in portions, between which its keys change, also from one database to another. The target's last answer may be lost.
 // Each client has keys of its own, so it knows what each must hold.
+// In half of the runs the copy is slow: the values cannot be compressed, the link is narrow, and each client also has a large list.
 
+#include <algorithm>
 #include <map>
+#include <span>
 
 #include "engine/base/key_slot.h"
 #include "engine/cluster/view/topology.h"
@@ -14,6 +17,10 @@ namespace norn::scenarios::workloads {
 namespace {
 
 constexpr size_t kSlotWriters = 3;
+// Such a list is above the size from which a value moves in pieces.
+constexpr size_t kListElements = 36;
+constexpr size_t kListElementBytes = 8000;
+constexpr uint64_t kSlowBytesPerSecond = 100'000'000;
 constexpr Duration kLongSilence = Duration::Seconds(6);  // a source waits 5 s for its target
 
 class BigSlotDrill {
@@ -22,14 +29,15 @@ class BigSlotDrill {
       : site_(site),
         tag_(site.TagOf(0)),
         keys_each_(site.Pick<size_t>({15, 400, 800})),
-        value_bytes_(site.Pick<size_t>({100'000, 1'500'000, 2'500'000}) / kSlotWriters /
-                     keys_each_) {
+        is_slow_(site.prng().OneIn(2)) {
+    const size_t bytes = is_slow_ ? 2'500'000 : site.Pick<size_t>({100'000, 1'500'000, 2'500'000});
+    const std::string padding = Padding(bytes / kSlotWriters / keys_each_);
     Link link(site, 0);
     for (size_t writer = 0; writer < kSlotWriters; ++writer) {
       Words command = {"MSET"};
       for (size_t i = 0; i < keys_each_; ++i) {
         const std::string key = KeyName(writer, i);
-        model_[key] = NextText().append(value_bytes_, 'v');
+        model_[key] = NextText() + padding;
         command.insert(command.end(), {key, model_[key]});
       }
       link.Call(command);
@@ -37,6 +45,14 @@ class BigSlotDrill {
       for (size_t i = 0; i < keys_each_; i += 2) moves.push_back({"MOVE", KeyName(writer, i), "1"});
       link.Pipeline(moves);
       for (const Words& move : moves) Apply(move);
+    }
+    if (!is_slow_) return;
+    const std::string element = Padding(kListElementBytes);
+    for (size_t writer = 0; writer < kSlotWriters; ++writer) {
+      Words push = {"RPUSH", ListName(writer)};
+      push.resize(push.size() + kListElements, element);
+      link.Call(push);
+      Apply(push);
     }
   }
 
@@ -92,14 +108,22 @@ class BigSlotDrill {
     AwaitReplicas();
     const Duration silence = site_.prng().OneIn(4) ? kLongSilence : Duration{};
     deadline_ = site_.Now() + silence + MoveTimeout();
+    // On a slow link the copy waits between its portions, so that many writes meet keys that are not copied yet.
+    const sim::LinkOptions usual = site_.ChangeLink(source, target, [&](sim::LinkOptions& link) {
+      if (is_slow_) link.bytes_per_second = kSlowBytesPerSecond;
+    });
     Link(site_, source).Call(Order());
     site_.Together(kSlotWriters + 1, [&](size_t writer) {
       if (writer < kSlotWriters) return WriteUntilMoved(writer, source);
       if (silence > Duration{}) LoseAnswer(source, target);
     });
+    site_.ChangeLink(source, target, [&usual](sim::LinkOptions& link) {
+      link.bytes_per_second = usual.bytes_per_second;
+    });
     owner_ = target;
     JudgeKeys(0, model_);
     JudgeKeys(1, second_model_);
+    JudgeLists();
     AwaitEmpty(source);
     site_.Sleep(Duration::Millis(500));  // all nodes have heard of the new owner
     const ClusterLayout& layout = site_.settings().layout;
@@ -129,6 +153,13 @@ class BigSlotDrill {
   Duration MoveTimeout() const { return Duration::Seconds(5) + FaultDelayMax(site_); }
   std::string KeyName(size_t writer, size_t i) const {
     return fmt::format("{}{}:{}", tag_, writer, i);
+  }
+  std::string ListName(size_t writer) const { return fmt::format("{}list{}", tag_, writer); }
+  std::string Padding(size_t bytes) {
+    std::string text(bytes, 'v');
+    if (!is_slow_) return text;
+    for (char& letter : text) letter = static_cast<char>(site_.prng().Between('a', 'z'));
+    return text;
   }
   std::string NextText() { return fmt::format("<{}>", ++texts_); }
 
@@ -175,6 +206,7 @@ class BigSlotDrill {
   }
 
   Words DrawWrite(size_t writer) {
+    if (is_slow_ && site_.prng().OneIn(4)) return {"RPUSH", ListName(writer), NextText()};
     const size_t first = site_.prng().Below(keys_each_);
     const size_t second = (first + 1 + site_.prng().Below(keys_each_ - 1)) % keys_each_;
     const std::string key = KeyName(writer, first);
@@ -205,6 +237,7 @@ class BigSlotDrill {
 
   void Apply(const Words& write) {
     const std::string& name = write[0];
+    if (name == "RPUSH") return lists_[write[1]].append_range(std::span(write).subspan(2));
     if (name == "MOVE") return MoveKey(write[1], model_, second_model_);
     if (name == "EVAL") return MoveKey(write[3], second_model_, model_);
     const bool exists = model_.contains(write[1]);
@@ -243,7 +276,9 @@ class BigSlotDrill {
     Link link(site_, owner_);
     link.Call(Args("SELECT {}", db));
     Words read = {"MGET"};
-    for (Reply& key : link.Call("KEYS *").elements) read.push_back(std::move(key.text));
+    for (Reply& key : link.Call("KEYS *").elements) {
+      if (db != 0 || !lists_.contains(key.text)) read.push_back(std::move(key.text));
+    }
     Contents found;
     if (read.size() > 1) {
       Reply values = link.Call(read);
@@ -255,12 +290,25 @@ class BigSlotDrill {
     site_.Judge(CheckId::kRepliesTrue, difference.empty() ? "" : "after the move " + difference);
   }
 
+  void JudgeLists() {
+    Link link(site_, owner_);
+    for (const auto& [name, elements] : lists_) {
+      const std::vector<Reply> found = link.Call(Words{"LRANGE", name, "0", "-1"}).elements;
+      site_.Judge(CheckId::kRepliesTrue,
+                  std::ranges::equal(found, elements, {}, &Reply::text)
+                      ? ""
+                      : fmt::format("after the move {} has {} elements, which are not its {}", name,
+                                    found.size(), elements.size()));
+    }
+  }
+
   Site& site_;
   const std::string tag_;
   const size_t keys_each_;  // writer
-  const size_t value_bytes_;
+  const bool is_slow_;
   Contents model_;
   Contents second_model_;  // of database 1
+  std::map<std::string, Words> lists_;
   size_t owner_ = 0;
   Instant deadline_;
   uint64_t texts_ = 0;
