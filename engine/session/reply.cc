@@ -20,13 +20,14 @@ void ReplyWriter::Error(std::string_view text) {
   const size_t code = std::min({text.find_first_of(" \r\n"), text.size(), sizeof(last_error_)});
   std::memcpy(last_error_, text.data(), code);
   last_error_bytes_ = static_cast<uint8_t>(code);
-  out_->Append('-');
-  const size_t from = out_->size();
-  out_->Append(text);
-  for (char* c = out_->data() + from; c != out_->data() + out_->size(); ++c) {
-    if (*c == '\r' || *c == '\n') *c = ' ';
-  }
-  out_->Append("\r\n");
+  // One reservation, because a buffer that reaches its limit drops what it has.
+  char* const to = out_->Reserve(text.size() + 3);
+  to[0] = '-';
+  const auto ends_line = [](char c) { return c == '\r' || c == '\n'; };
+  char* const end = std::replace_copy_if(text.begin(), text.end(), to + 1, ends_line, ' ');
+  end[0] = '\r';
+  end[1] = '\n';
+  out_->Commit(text.size() + 3);
 }
 
 void ReplyWriter::BulkInteger(int64_t value) {
@@ -115,9 +116,9 @@ void ReplyWriter::LongBulk(std::string_view bytes) {
 }
 
 void ReplyWriter::EndDeferred(Deferred begun, char kind, size_t n) {
-  if (out_->exceeded()) return;  // `begun` may be gone
   const size_t body_end = out_->size();
   Header(kind, static_cast<int64_t>(n));
+  if (out_->exceeded()) return;  // the body is gone, perhaps only since the header
   char header[kHeaderBytesMax];
   const size_t header_bytes = out_->size() - body_end;
   char* const first = out_->data() + begun.at;
