@@ -11,6 +11,7 @@
 #include "engine/base/text.h"
 #include "engine/families/drawn/random_commands.h"
 #include "scenarios/testbed/run/site.h"
+#include "scenarios/testbed/spec/scenario_file.h"
 #include "scenarios/testbed/workloads/models/copies.h"
 #include "scenarios/testbed/workloads/reference/tagged_keys.h"
 
@@ -76,7 +77,9 @@ class BigValue {
     }
     if (type_.key == "h0" && !site_.prng().OneIn(3)) AddFieldDeadlines();
     if (type_.key == "r0") AddGroup();
-    if (site_.prng().OneIn(3)) send_({Args("PEXPIREAT {} {}", type_.key, kFarUnixMs)});
+    // A volatile policy may evict a key with a TTL.
+    if (site_.prng().OneIn(3) && !ScenarioText(site_.scenario()).contains("volatile-"))
+      send_({Args("PEXPIREAT {} {}", type_.key, kFarUnixMs)});
   }
 
   void Change() {
