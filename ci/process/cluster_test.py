@@ -12,7 +12,7 @@ import redis.cluster
 from cluster import Client, ClusterCase, Writer, cluster_info, me, nodes_of, slot_of
 from harness import HOST, wait_for
 from node_client_test import NODE, install_client
-from wire import ErrorReply, encode
+from wire import ErrorReply, encode, parse
 
 
 class Tools(ClusterCase):
@@ -325,6 +325,22 @@ class Failover(ClusterCase):
         for key, number in writer.acknowledged.items():
             self.assertGreaterEqual(int(client.run(key, "GET", key)), number)
         self.assertEqual(writer.refusals, [])
+
+    def test_writes_that_were_paused_during_a_failover_are_redirected(self):
+        servers = [self.node() for _ in range(6)]
+        self.create(servers, 1)
+        primary = next(server for server in servers[:3] if not isinstance(server.ask("GET", "k"), ErrorReply))
+        replica = next(server for server in servers[3:] if server.info("replication")["master_port"] == str(primary.port))
+        self.assertEqual(primary.ask("CLIENT", "PAUSE", 600_000, "WRITE"), "OK")
+        writes = [("SET", "k", "v"), ("EVAL", "#!lua\nreturn redis.call('SET', KEYS[1], 'v')", 1, "k")]
+        wires = [self.enterContext(primary.wire()) for _ in writes]
+        for wire, write in zip(wires, writes):
+            wire.send(encode(write))
+        wait_for(lambda: primary.info("clients")["blocked_clients"] == str(len(writes)), "the writes wait")
+        self.assertEqual(replica.ask("CLUSTER", "FAILOVER", "TAKEOVER"), "OK")
+        wait_for(lambda: primary.info("replication")["role"] == "slave", "the old primary follows")
+        self.assertEqual(primary.ask("CLIENT", "UNPAUSE"), "OK")
+        self.assertEqual([str(parse(wire.read_raw())).split()[0] for wire in wires], ["MOVED"] * len(writes))
 
     def test_a_young_cluster_with_a_long_timeout_loses_nothing_with_a_primary(self):
         """Voters that started a moment ago do not wait for what a dead primary was lent: it would come back empty before."""

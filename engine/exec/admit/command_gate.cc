@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "engine/base/key_slot.h"
 #include "engine/command/errors.h"
 #include "engine/command/table.h"
 #include "engine/config/node_timeout.h"
@@ -135,7 +136,7 @@ void CommandGate::Prepare(const RawCommand& raw, const Session& session, Prepare
   if (spec == nullptr) spec = Resolve(words, session, out);
   out->ref.spec = spec;
   if (spec == nullptr) return;
-  if (state_.slot_rules && RouteInStableSlot(session, out->ref)) {
+  if (state_.cluster_mode && RouteInStableSlot(session, out->ref)) {
     out->refused = out->redirected = false;
     out->may_join_wave = true;
     return;
@@ -157,14 +158,20 @@ bool CommandGate::RouteInStableSlot(const Session& session, CommandRef& command)
   if (!has_one_key ||
       (spec.flags & (kBlocking | kInSteps | kTakesPayload | kPubSub | kAsksCluster)) != 0)
     return false;
-  if (!session.unrestricted || session.from_primary || !state_.condition.usual() ||
-      state_.fence.reads)
+  if (!session.unrestricted || session.from_primary || !state_.condition.usual()) return false;
+  // The runner checks the lease (IsFencedLater).
+  if (state_.fence.reads && state_.fence.refusal != cluster::WriteFence::Refusal::kNone)
     return false;
   if (command.word_count < 2 || !PassesGates(spec, command.word_count, session)) return false;
   const Key key = state_.key_map.MakeKey(command.words[1]);
-  if (!state_.stable_slots.Contains(key.slot)) return false;
+  // A single shard does not store its keys by slot, and a command may reach beyond its key there.
+  const bool is_single = state_.single_server;
+  if (is_single && (spec.Has(kFollowsLinks) || spec.place != nullptr)) return false;
+  const SlotId slot = is_single ? KeySlot(key.bytes) : key.slot;
+  if (!state_.stable_slots.Contains(slot)) return false;
   command.rights = session.rights;
-  command.slot = key.slot.value;
+  command.slot = slot.value;
+  command.spans_slots = false;
   command.first_key_hash = key.hash;
   command.first_key_slot = key.slot;
   command.has_first_key_hash = true;
@@ -249,6 +256,10 @@ GateResult CommandGate::AwaitHolds(PreparedCommand& prepared, Session& session) 
       if (result != GateResult::kRun) return result;
     } else if (!state_.waits.Wait(hold->reason, session, hold->until)) {
       return GateResult::kClosed;
+    } else if (state_.slot_rules && !state_.condition.usual()) {
+      // The node may have become a replica, whose redirect precedes its other errors.
+      Ask(session, &prepared);
+      if (prepared.refused) return GateResult::kRefused;
     }
   }
   return GateResult::kRun;
