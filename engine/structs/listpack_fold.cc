@@ -175,32 +175,35 @@ void UnfoldListpack(std::string_view folded, std::span<char> listpack) {
   CHECK(out == listpack.data() + listpack.size());
 }
 
-// Keeps only the last text, and changes it in place.
-std::string FoldedElement(std::string_view folded, size_t index) {
-  std::string text;
-  uint64_t integer = 0;
-  bool is_integer = false;
-  const char* at = folded.data() + kListpackHeaderBytes;
-  for (size_t i = 0; i <= index; ++i) {
-    CHECK(at != folded.data() + folded.size());
-    const auto first_byte = static_cast<uint8_t>(*at++);
-    is_integer = first_byte == kInteger;
-    if (is_integer) {
-      integer += UnZigZag(TakeVarint(at));
-      continue;
-    }
-    const auto [front, own, behind] = TakeSizes(first_byte, at);
-    const size_t replaced = text.size() - front - behind;
-    if (replaced != own) {
-      text.replace(front, replaced, at, own);
-    } else if (own == 1) {
-      text[front] = *at;
-    } else {
-      CopyPiece(text.data() + front, at, own);
-    }
-    at += own;
+[[gnu::flatten]] void FoldedReader::Start(std::string_view folded, size_t index) {
+  at_ = folded.data() + kListpackHeaderBytes;
+  end_ = folded.data() + folded.size();
+  text_.clear();
+  integer_ = 0;
+  for (size_t i = 0; i <= index; ++i) CHECK(Next());
+}
+
+bool FoldedReader::Next() {
+  const char* at = at_;  // a local, because a write to the text could change a member
+  if (at == end_) return false;
+  const auto first_byte = static_cast<uint8_t>(*at++);
+  is_integer_ = first_byte == kInteger;
+  if (is_integer_) {
+    integer_ += UnZigZag(TakeVarint(at));
+    at_ = at;
+    return true;
   }
-  return is_integer ? PackedValue::Integer(static_cast<int64_t>(integer)).ToString() : text;
+  const auto [front, own, behind] = TakeSizes(first_byte, at);
+  const size_t replaced = text_.size() - front - behind;
+  if (replaced != own) {
+    text_.replace(front, replaced, at, own);
+  } else if (own == 1) {
+    text_[front] = *at;
+  } else {
+    CopyPiece(text_.data() + front, at, own);
+  }
+  at_ = at + own;
+  return true;
 }
 
 }  // namespace norn

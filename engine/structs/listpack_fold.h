@@ -16,9 +16,12 @@
 // Only bytes that FoldListpack made may be unfolded: they never come from outside.
 
 #include <cstddef>
+#include <cstdint>
 #include <span>
 #include <string>
 #include <string_view>
+
+#include "engine/structs/listpack.h"
 
 namespace norn {
 
@@ -28,7 +31,25 @@ bool FoldListpack(std::string_view listpack, size_t bytes_max, std::string& out)
 // Into exactly as many bytes as the listpack had.
 void UnfoldListpack(std::string_view folded, std::span<char> listpack);
 
-// Returns one element as text, several times faster than unfolding. Requires that there is one at `index`.
-std::string FoldedElement(std::string_view folded, size_t index);
+// Walks the elements from the front. It passes an element several times faster than unfolding does.
+class FoldedReader {
+ public:
+  // Begins at the element `index`, which must exist.
+  void Start(std::string_view folded, size_t index);
+  // Returns false if there is no further element.
+  bool Next();
+  // Valid until Next.
+  PackedValue value() const {
+    return is_integer_ ? PackedValue::Integer(static_cast<int64_t>(integer_))
+                       : PackedValue::Text(text_);
+  }
+
+ private:
+  const char* at_ = nullptr;
+  const char* end_ = nullptr;
+  std::string text_;  // the last text, which is changed in place
+  uint64_t integer_ = 0;
+  bool is_integer_ = false;
+};
 
 }  // namespace norn

@@ -57,7 +57,10 @@ RC_GTEST_PROP(ListpackFoldProperty, UnfoldingGivesBackTheBytes, (uint64_t seed))
   size_t index = 0;
   for (ListpackView::Position at = view.first(); at != view.end(); ++index) {
     const std::string expected = view.Take(at).ToString();
-    RC_ASSERT(FoldedElement(folded, index) == expected);
+    FoldedReader reader;
+    reader.Start(folded, index);
+    RC_ASSERT(reader.value().ToString() == expected);
+    RC_ASSERT(reader.Next() == (at != view.end()));
   }
   const size_t folded_bytes = folded.size();
   RC_ASSERT(FoldListpack(bytes, folded_bytes, folded));

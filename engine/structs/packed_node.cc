@@ -93,6 +93,11 @@ std::string_view PackedNode::bytes() const {
   return stored();
 }
 
+std::string_view PackedNode::folded() const {
+  CHECK(is_folded());
+  return stored();
+}
+
 std::string_view PackedNode::Read(std::string& scratch) const {
   if (is_open()) return bytes();
   scratch.resize(size_bytes_);
@@ -105,7 +110,11 @@ std::string_view PackedNode::Read(std::string& scratch) const {
 }
 
 std::string PackedNode::Element(size_t index) const {
-  if (is_folded()) return FoldedElement(stored(), index);
+  if (is_folded()) {
+    FoldedReader reader;
+    reader.Start(folded(), index);
+    return reader.value().ToString();
+  }
   std::string scratch;
   if (is_large()) return std::string(Read(scratch));
   const ListpackView view(Read(scratch));

@@ -53,6 +53,8 @@ class PackedNode {
   std::string Element(size_t index) const;
   // The bytes as they lie in the node. Requires that it is open.
   std::string_view bytes() const;
+  // The bytes for a FoldedReader. Requires that the node is folded.
+  std::string_view folded() const;
 
   // Packs, if the form has at most `bytes_max` bytes. Require that it is open; Fold, a listpack.
   void Compress(size_t bytes_max);

@@ -396,28 +396,33 @@ QuicklistReader::QuicklistReader(const Quicklist& list, size_t index, ListEnd fr
     : list_(&list), from_(from), node_(list.nodes_.size()) {
   if (index >= list.size()) return;
   const Quicklist::Place place = list.Locate(index);
-  node_ = place.node;
-  bytes_ = list.nodes_[node_].Read(scratch_);
-  if (!list.nodes_[node_].is_large()) {
-    at_ = ListpackView(bytes_).Seek(static_cast<int64_t>(place.index));
-  }
+  Enter(place.node, place.index);
 }
 
 PackedValue QuicklistReader::value() const {
+  if (reads_folded_) return folded_.value();
   if (list_->nodes_[node_].is_large()) return PackedValue::Text(bytes_);
   return ListpackView(bytes_).At(at_);
 }
 
-void QuicklistReader::Enter(size_t node) {
+void QuicklistReader::Enter(size_t node, std::optional<size_t> index) {
   node_ = node;
   if (done()) return;
-  bytes_ = list_->nodes_[node].Read(scratch_);
-  if (list_->nodes_[node].is_large()) return;
+  const PackedNode& entered = list_->nodes_[node];
+  reads_folded_ = entered.is_folded() && from_ == ListEnd::kFront;
+  if (reads_folded_) return folded_.Start(entered.folded(), index.value_or(0));
+  bytes_ = entered.Read(scratch_);
+  if (entered.is_large()) return;
   const ListpackView view(bytes_);
-  at_ = from_ == ListEnd::kFront ? view.first() : view.Previous(view.end());
+  if (index) {
+    at_ = view.Seek(static_cast<int64_t>(*index));
+  } else {
+    at_ = from_ == ListEnd::kFront ? view.first() : view.Previous(view.end());
+  }
 }
 
 void QuicklistReader::Next() {
+  if (reads_folded_) return folded_.Next() ? void() : Enter(node_ + 1);
   const bool large = list_->nodes_[node_].is_large();
   const ListpackView view(bytes_);
   if (from_ == ListEnd::kFront) {

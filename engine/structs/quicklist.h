@@ -25,10 +25,12 @@
 #include <cstddef>
 #include <cstdint>
 #include <deque>
+#include <optional>
 #include <string>
 #include <string_view>
 
 #include "engine/structs/listpack.h"
+#include "engine/structs/listpack_fold.h"
 #include "engine/structs/packed_node.h"
 
 namespace norn {
@@ -148,7 +150,8 @@ class QuicklistReader {
   void Next();
 
  private:
-  void Enter(size_t node);
+  // Goes to the element `index` of the node, or else to the one that the walk meets first.
+  void Enter(size_t node, std::optional<size_t> index = std::nullopt);
 
   const Quicklist* list_;
   ListEnd from_;
@@ -156,6 +159,8 @@ class QuicklistReader {
   std::string_view bytes_;
   ListpackView::Position at_ = 0;
   std::string scratch_;
+  bool reads_folded_ = false;  // folded_ has the element, and bytes_ is not used
+  FoldedReader folded_;
 };
 
 }  // namespace norn

@@ -1,7 +1,9 @@
 #include "engine/structs/sorted_members.h"
 
 #include <algorithm>
+#include <array>
 #include <cmath>
+#include <span>
 #include <utility>
 
 #include "engine/base/check.h"
@@ -56,9 +58,20 @@ bool SortedMembers::Erase(std::string_view name) {
 void SortedMembers::EraseRanks(size_t first, size_t count) {
   CHECK(count <= size());
   CHECK(first <= size() - count);
-  for (; count > 0; --count) {
-    const ScoredMember& member = *tree_.AtRank(first);
-    EraseFound(table_.Find(member.name(), table_.traits().Hash(member)));
+  // From the back, so that a leaf keeps its first member and moves few others. The lookups of a
+  // group come first, so that their cache misses overlap.
+  std::array<std::pair<const ScoredMember*, uint64_t>, 32> group;
+  while (count > 0) {
+    const auto members = std::span(group).first(std::min(count, group.size()));
+    ScoreTree::Place at = tree_.AtRank(first + count - 1);
+    for (auto& [member, hash] : members) {
+      member = &*at;
+      hash = table_.traits().Hash(*at);
+      table_.PrefetchLine(hash);
+      at = tree_.Previous(at);
+    }
+    for (const auto& [member, hash] : members) EraseFound(table_.Find(member->name(), hash));
+    count -= members.size();
   }
 }
 

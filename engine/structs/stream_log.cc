@@ -294,8 +294,7 @@ StreamLog::Nodes::iterator StreamLog::FreeNode(Nodes::iterator node) {
   node_sums_.Remove(node->second);
   const StreamId id = node->first;
   nodes_.erase(node);
-  // Among those at the end there is one more (I3).
-  if (nodes_.size() > kOpenAtEnd) Expand(std::prev(nodes_.end(), kOpenAtEnd));
+  if (nodes_.size() >= kOpenAtEnd) Expand(std::prev(nodes_.end(), kOpenAtEnd - 1));  // I3
   return nodes_.upper_bound(id);
 }
 
@@ -612,7 +611,7 @@ void StreamLog::CheckInvariants() const {
     last = LastItemId(id, view);
     CHECK(node.count() > 0);  // I2
     CHECK(node.count() == static_cast<uint64_t>(ReadHead(view).live));
-    const bool open = index == 0 || index + kOpenAtEnd >= nodes_.size();
+    const bool open = index == 0 || index + kOpenAtEnd > nodes_.size();
     CHECK(!open || !node.is_compressed());  // I3
     live += node.count();
     sums.Add(node);

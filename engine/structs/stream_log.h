@@ -22,7 +22,8 @@
 //
 //   I1  Ids ascend within a node and from node to node; a node's key is at most the id of its first entry.
 //   I2  live and deleted are the counts of entries without and with kDeleted; live > 0, and the node's count().
-//   I3  The first node is open, and kOpenAtEnd nodes at the end are.
+//   I3  The first node is open, and the last kOpenAtEnd - 1 nodes are. A node is compressed once kOpenAtEnd nodes follow it, so a
+//       last node that comes and goes does not compress and open another each time.
 //   I4  size() is the sum of live; first_id() the lowest id of a live entry, zero when there is none.
 //
 // Bytes from outside satisfy I1 and I2 within their node when StreamNodeIsValid says so.
