@@ -15,6 +15,7 @@ import time
 
 import bench_access
 import bench_bloom
+import bench_commands
 import bench_compression
 import bench_data
 import bench_endpoint
@@ -198,7 +199,7 @@ def version(path):
 def parse_arguments():
     parser = argparse.ArgumentParser(prog="ci/bench", description=__doc__)
     parser.add_argument("--quick", action="store_true", help="fewer requests, repetitions and keys; a hint, not a figure")
-    parser.add_argument("--row", action="append", choices=[*ROWS, *bench_hits.ROWS], help="run this row only (repeatable)")
+    parser.add_argument("--row", action="append", choices=[*ROWS, *bench_hits.ROWS, *bench_commands.ROWS], help="run this row only (repeatable)")
     parser.add_argument("--norn", default=os.path.join(ROOT, "build/release/norn-server"), help="norn-server to measure")
     parser.add_argument("--redis", default="redis-server", help="the server to compare with; for the row `ordinary` also another norn-server")
     parser.add_argument("--peer", help="a further server (valkey-server) to measure beside them")
@@ -245,6 +246,7 @@ def main():
     bench_search.run(bench, arguments.row or ())  # only when named: they take minutes, and need packages of their own
     bench_text.run(bench, arguments.row or ())  # the same
     bench_hits.run(bench, arguments.row or (), SERVER_CORES, arguments.traces)  # only when named: 40 s a trace
+    bench_commands.run(bench, arguments.row or (), SERVER_CORES)  # only when named: it takes minutes
     bench_series.run(bench, wanted, SERVER_CORES, LOAD_CORES)
     bench_sync.run(bench, wanted, SERVER_CORES, LOAD_CORES)
     bench_endpoint.run(bench, wanted, SERVER_CORES, LOAD_CORES)

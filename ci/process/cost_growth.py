@@ -45,8 +45,7 @@ CHECKS = {
 def encoder_of(row: Row, multiple: int) -> Encoder:
     if multiple == 0:
         return Encoder(FEW, SHORT_BYTES)
-    has_long_elements = row.encoder(1).count <= 2000
-    return Encoder((COUNT // 100 if has_long_elements else COUNT) * multiple, LENGTH_BYTES * multiple)
+    return Encoder((COUNT // 100 if row.has_long_elements else COUNT) * multiple, LENGTH_BYTES * multiple)
 
 
 def applies(check: str, form: Form) -> bool:

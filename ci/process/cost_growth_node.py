@@ -9,9 +9,8 @@ import subprocess
 import tempfile
 
 from footprint_forms import FIXTURE_BATCH, Encoder, Fixture, Form
-from footprint_node import FLAGS, SILENCE_S, exchange
+from footprint_node import FLAGS, SILENCE_S, clear_server, exchange
 from harness import NORN, Server, info_fields
-from wire import encode
 
 CALLGRIND = ["valgrind", "--quiet", "--tool=callgrind", "--fair-sched=yes", "--vgdb-poll=500"]
 QUIET = {"hz": "1", "event-loop": "epoll", "activedefrag": "no"}
@@ -41,7 +40,7 @@ class CountedNode:
 
     def play(self, form: Form, fixture: Encoder, arguments: Encoder) -> Cost:
         if self._fixture != form.fixture:
-            self._clear()
+            clear_server(self._wire)
             with self._server.wire(SILENCE_S) as wire:
                 exchange(wire.socket, fixture.request(form.fixture.commands, FIXTURE_BATCH))
         dump = self._wire.run("DUMP", "k") if "%D" in form.text else b""
@@ -63,12 +62,6 @@ class CountedNode:
         assert own
         data_bytes = sum(self._wire.run("MEMORY", "USAGE", key) or 0 for key in "kjd")
         return int(info["rdb_changes_since_last_save"]), int(info["total_net_output_bytes"]) - int(own[1]), data_bytes
-
-    def _clear(self) -> None:
-        users = [name for name in self._wire.run("ACL", "USERS") if name != b"default"]
-        for command in (["FLUSHALL", "SYNC"], ["SCRIPT", "FLUSH"], ["FUNCTION", "FLUSH"], ["ACL", "DELUSER", "nobody", *users]):
-            self._wire.send(encode(command))
-            self._wire.read_raw()
 
     def _instructions(self) -> int:
         """Returns the instructions of all threads so far."""

@@ -124,6 +124,10 @@ class Row:
     def commands(self) -> list[str]:
         return [text for text in self.text.split(" => ")[-1].split(" ; ") if text]
 
+    @property
+    def has_long_elements(self) -> bool:
+        return self.encoder(1).count <= 2000
+
     def encoder(self, scale: float, dump: bytes = b"") -> Encoder:
         divisor = next((int(mark[1:]) for mark in self.marks if mark.startswith("/")), 1)
         return Encoder(max(int(COUNT * scale) // divisor, 1), int(self.LENGTH_BYTES * scale), dump)

@@ -15,7 +15,7 @@ from typing import Any
 from cgroups import MemoryGroup, Unavailable
 from harness import HOST, NORN, Server, info_fields
 from memory_loads import MB
-from wire import encode
+from wire import Wire, encode
 
 LIMIT_BYTES, MAXMEMORY_BYTES = 96 * MB, 48 * MB
 # Only the ballast has a TTL, so a cache never evicts the fixture.
@@ -80,6 +80,13 @@ def exchange(client: socket.socket, request: bytes, on_wait: Callable[[], object
                 unsent[0] = unsent[0][client.send(unsent[0][:MB]):]
             unsent = [part for part in unsent if part]
     return reply
+
+
+def clear_server(wire: Wire) -> None:
+    """Deletes the keys, scripts, functions and users that forms leave behind."""
+    users = [name for name in wire.run("ACL", "USERS") if name != b"default"]
+    for command in (["FLUSHALL", "SYNC"], ["SCRIPT", "FLUSH"], ["FUNCTION", "FLUSH"], ["ACL", "DELUSER", "nobody", *users]):
+        wire.run(*command)
 
 
 def _launcher_without_free_pages(directory: str) -> str:
