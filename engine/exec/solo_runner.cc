@@ -12,6 +12,7 @@
 #include "engine/command/errors.h"
 #include "engine/exec/admit/few_partitions.h"
 #include "engine/exec/admit/gates.h"
+#include "engine/exec/admit/held_replies.h"
 #include "engine/exec/admit/redirect.h"
 #include "engine/exec/admit/routing.h"
 #include "engine/exec/group/command_group.h"
@@ -19,6 +20,7 @@
 #include "engine/exec/group/script_run.h"
 #include "engine/exec/group/transaction.h"
 #include "engine/exec/memory/admission.h"
+#include "engine/exec/memory/memory_budget.h"
 #include "engine/exec/run/billing.h"
 #include "engine/exec/run/blocking.h"
 #include "engine/exec/run/long_read.h"
@@ -68,9 +70,13 @@ void SoloRunner::RunWithLocks(CommandRef command, Session& session, ReplyWriter&
 void SoloRunner::RunOnPartitions(CommandRef command, const std::vector<uint32_t>& partitions,
                                  NextStep* next, Session& session, ReplyWriter& reply) {
   LockSet locks(state_.env.executor(), state_.partitions);
+  locks.UsePool();
   if (!Lock(command, partitions, locks, session, reply)) return;
   KeyWait wait;
   RunOptions options{.locked = partitions, .next_step = next};
+  // A command on channels changes no keyspace, so the runner need not visit each partition.
+  if (command.spec->Has(kPubSub) && partitions.size() == state_.shard_count)
+    options.locked = options.locked.first(1);
   if (command.spec->Has(kBlocking) && !session.from_primary) options.key_wait = &wait;
   runner_.RunLocked(command, options, session, reply);
   if (wait.asked) AwaitKeys(command, std::move(wait), locks, session, reply);
@@ -79,6 +85,7 @@ void SoloRunner::RunOnPartitions(CommandRef command, const std::vector<uint32_t>
 void SoloRunner::RunAgain(CommandRef command, Session& session, ReplyWriter& reply) {
   const std::vector<uint32_t> partitions = PartitionsOf(command, state_.view());
   LockSet locks(state_.env.executor(), state_.partitions);
+  locks.UsePool();
   if (!Lock(command, partitions, locks, session, reply)) return;
   runner_.RunLocked(command, {.locked = partitions, .skip_monitor = true}, session, reply);
 }
@@ -98,6 +105,7 @@ void SoloRunner::RunLongRead(CommandRef command, RunOptions options, Session& se
       has_waited = true;
     }
     LockSet locks(state_.env.executor(), state_.partitions);
+    locks.UsePool();
     if (!Lock(command, partitions, locks, session, reply)) break;
     LongRead read(state_, runner_, locks, partitions, command, session, reply,
                   start == LongRead::kStartsMax);
@@ -133,7 +141,8 @@ void SoloRunner::RunWithOwnLocks(const CommandRef& command, Session& session, Re
 void SoloRunner::RunInSteps(CommandRef command, Session& session, ReplyWriter& reply) {
   NextStep next;
   next.shard = command.partition;
-  int partitions = 0;  // since the last yield
+  int partitions = 0;      // since the last yield
+  bool is_sparse = false;  // the scan has met an empty partition
   do {
     // A partition that fits into one step takes little time.
     const bool goes_on_there = next.begun && next.shard == command.partition;
@@ -141,7 +150,8 @@ void SoloRunner::RunInSteps(CommandRef command, Session& session, ReplyWriter& r
       state_.env.executor().Yield();
       partitions = 0;
     }
-    if (std::exchange(next.met_empty_shard, false)) SkipEmptyPartitions(session.db, next);
+    is_sparse |= next.met_empty_shard;
+    if (is_sparse && !goes_on_there) SkipEmptyPartitions(session.db, next);
     next.asked = false;
     command.partition = next.shard;
     const size_t step_begin = reply.out().size();
@@ -201,7 +211,7 @@ bool SoloRunner::RefreshSummary(CommandRef& command, bool key_counts_only, LockS
   const std::vector<uint32_t> guard = {PartitionSummary::kGuardPartition};
   if (!Lock(command, guard, locks, session, reply)) return false;
   // Like every command, this one evicts first.
-  runner_.Perform([&] { runner_.FitsMemory(*command.spec, guard); });
+  if (CountsWrites(state_)) runner_.Perform([&] { runner_.FitsMemory(*command.spec, guard); });
   if (summary.TryRefresh(state_, scope)) return true;
   // If keys are added and removed all the time, only all locks together give the counts of one
   // moment.

@@ -194,6 +194,9 @@ void AwaitEncoded(const AwaitedValue& awaited, Session& session, LockSet& locks,
 
 bool AwaitHeldValue(const CommandRef& command, Session& session,
                     std::span<const uint32_t> partitions, LockSet& locks, ExecutorState& state) {
+  const CommandSpec& own = *command.spec;
+  if ((own.flags & (kWrite | kDenyOom | kRunsMulti)) == 0 && own.placement != Placement::kScript)
+    return false;
   const HeldValueSearch search(partitions, state);
   if (!search.MayFind()) return false;
   if (AwaitSnapshotRoom(command, session, locks, state)) return true;

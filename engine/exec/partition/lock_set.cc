@@ -29,8 +29,15 @@ ScriptLock* LockSet::ScriptLockFor(const std::vector<uint32_t>& wanted) const {
 BusyWith LockSet::Take(const std::vector<uint32_t>& wanted, bool refusable) {
   CHECK(held_.empty());
   CHECK(script_lock_ == nullptr);
-  held_.reserve(wanted.size());
   ScriptLock* const required = ScriptLockFor(wanted);
+  const bool takes_pool = uses_pool_ && required != nullptr && !script_time_;
+  if (takes_pool) {
+    const BusyWith busy = required->mutex().Take(executor_, refusable);
+    if (busy != BusyWith::kNothing) return busy;
+    script_lock_ = required;
+    if (TryTakeAllThroughPool()) return BusyWith::kNothing;
+  }
+  held_.reserve(wanted.size());
   ScriptLock* script_lock = required;
   Duration patience;
   int attempts = 0;
@@ -81,6 +88,7 @@ BusyWith LockSet::Take(const std::vector<uint32_t>& wanted, bool refusable) {
   }
   if (required == nullptr) ReleaseScriptLock();
   CHECK(script_lock_ == required);  // L3
+  if (takes_pool) TakePool();       // for Release, which may not take a lock
   if (may_grow()) script_lock_->LimitExpiry(executor_, script_time_->unix_ms());
   return BusyWith::kNothing;
 }
@@ -89,6 +97,39 @@ bool LockSet::TryTakeAll(ScriptLock* script_lock, std::span<const uint32_t> want
   if (script_lock != nullptr && !script_lock->mutex().TryTake(executor_)) return false;
   script_lock_ = script_lock;
   return std::ranges::all_of(wanted, [this](uint32_t at) { return TakeSpinning(at); });
+}
+
+void LockSet::TakePool() {
+  CHECK(script_lock_ != nullptr);  // P3 of lock_pool.h
+  LockPool* const pool = partitions_[0]->lock_pool();
+  pool->mutex.Take(executor_, /*refusable=*/false);
+  pool_ = pool;
+}
+
+bool LockSet::TryTakeAllThroughPool() {
+  TakePool();
+  if (std::ranges::all_of(pool_->outside, [this](uint32_t at) { return TakeSpinning(at); }))
+    return true;
+  for (const uint32_t at : held_) partitions_[at]->lock().Release(executor_);
+  held_.clear();
+  std::exchange(pool_, nullptr)->mutex.Release(executor_);
+  return false;
+}
+
+void LockSet::ReleaseIntoPool() {
+  CHECK(pool_->outside.size() == held_.size());  // P1 of lock_pool.h
+  pool_->outside.clear();
+  for (const uint32_t at : held_) {
+    Partition& partition = *partitions_[at];
+    if (partition.copy_versions().MayHaveCopies()) {  // P2 of lock_pool.h
+      partition.lock().Release(executor_);
+    } else if (partition.lock().ReleaseInto(executor_, *pool_, at)) {
+      continue;
+    }
+    pool_->outside.push_back(at);
+  }
+  held_.clear();
+  std::exchange(pool_, nullptr)->mutex.Release(executor_);
 }
 
 bool LockSet::TryTake(uint32_t wanted) {
@@ -127,16 +168,19 @@ BusyWith LockSet::Grow(uint32_t partition, bool refusable,
 }
 
 void LockSet::MarkBusy(BusyWith with) {
+  CHECK(pool_ == nullptr);
   busy_ = with;
   if (script_lock_ != nullptr) script_lock_->mutex().MarkBusy(executor_, with);
   for (const uint32_t at : held_) partitions_[at]->lock().MarkBusy(executor_, with);
 }
 
 void LockSet::ServeVisits() {
+  if (pool_ != nullptr) pool_->mutex.ServeVisits(executor_);
   for (const uint32_t at : held_) partitions_[at]->lock().ServeVisits(executor_);
 }
 
 void LockSet::Release() {
+  if (pool_ != nullptr) ReleaseIntoPool();
   for (const uint32_t at : held_) partitions_[at]->lock().Release(executor_);
   held_.clear();
   marked_ = 0;

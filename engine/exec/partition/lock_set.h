@@ -67,6 +67,10 @@ class LockSet {
   // last write (C3 of copies/hot_copies.h).
   void KeepCopies() { keeps_copies_ = true; }
 
+  // Makes later calls of Collect use the LockPool if they want every partition. Such a set may not
+  // call MarkBusy, and may not access PartitionLock::uses.
+  void UsePool() { uses_pool_ = true; }
+
   // Makes later calls of Collect take the script lock too. `now` is no later than the time at which
   // the script will run.
   void AllowGrowth(WallTime now) { script_time_ = now; }
@@ -92,6 +96,11 @@ class LockSet {
   // Takes the script lock, unless it is null, and the locks of `wanted`, without parking. Returns
   // false if one of them is not free.
   bool TryTakeAll(ScriptLock* script_lock, std::span<const uint32_t> wanted);
+  void TakePool();
+  // Takes the pool and the locks outside it, or none of them if one would need a wait. Requires the
+  // script lock.
+  bool TryTakeAllThroughPool();
+  void ReleaseIntoPool();
   void Add(uint32_t partition);
   void ReleaseScriptLock();
 
@@ -99,10 +108,12 @@ class LockSet {
   Partition* const* partitions_;
   absl::InlinedVector<uint32_t, 12> held_;
   ScriptLock* script_lock_ = nullptr;  // while it is held
+  LockPool* pool_ = nullptr;           // likewise; held_ then has the locks outside it
   std::optional<WallTime> script_time_;
   uint32_t marked_ = 0;  // so many of held_ are marked as waiting
   BusyWith busy_ = BusyWith::kNothing;
   bool keeps_copies_ = false;
+  bool uses_pool_ = false;
   const int unwinding_ = std::uncaught_exceptions();
 };
 

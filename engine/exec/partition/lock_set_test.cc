@@ -240,6 +240,73 @@ struct LockSetTest : ::testing::Test, private env::Clock {
   bool done = false;
 };
 
+struct LockPoolTest : LockSetTest {
+  LockPoolTest() {
+    whole.UsePool();
+    whole.Collect({0, 1, 2});
+    whole.Release();
+  }
+  const std::vector<uint32_t>& Outside() { return partitions[0]->lock_pool()->outside; }
+
+  LockSet whole{executors, pointers.data()};
+};
+
+TEST_F(LockPoolTest, OnlyLocksThatWereUsedAreOutside) {
+  EXPECT_THAT(Outside(), ElementsAre());
+  EXPECT_THAT(Held(), ElementsAre(0, 0, 0));
+  ASSERT_TRUE(partitions[1]->lock().TryTake(executors));
+  EXPECT_THAT(Held(), ElementsAre(0, 1, 0));
+  partitions[1]->lock().Release(executors);
+  EXPECT_THAT(Outside(), ElementsAre(1));
+  whole.Collect({0, 1, 2});
+  EXPECT_THAT(Held(), ElementsAre(1, 1, 1));
+  for (const auto& partition : partitions) EXPECT_FALSE(partition->lock().TryTake(executors));
+  whole.Release();
+  EXPECT_THAT(Outside(), ElementsAre());
+}
+
+TEST_F(LockPoolTest, WaitersForPooledLocksRunWhenTheSetEnds) {
+  whole.Collect({0, 1, 2});
+  for (const size_t executor : {0, 1}) {
+    executors.Go(executor, [this] {
+      partitions[2]->lock().Take(executors, /*refusable=*/false);
+      ++collected;
+      partitions[2]->lock().Release(executors);
+    });
+  }
+  EXPECT_EQ(collected, 0);
+  whole.Release();
+  executors.RunAll();
+  EXPECT_EQ(collected, 2);
+  EXPECT_THAT(Held(), ElementsAre(0, 0, 0));
+}
+
+TEST_F(LockPoolTest, ASetWaitsForALockOutsideWithoutThePool) {
+  ASSERT_TRUE(partitions[1]->lock().TryTake(executors));
+  executors.Go(1, [this] {
+    LockSet other(executors, pointers.data());
+    other.UsePool();
+    other.Collect({0, 1, 2});
+    ++collected;
+  });
+  EXPECT_THAT(Held(), ElementsAre(0, 1, 0));
+  partitions[1]->lock().Release(executors);
+  executors.RunAll();
+  EXPECT_EQ(collected, 1);
+  EXPECT_THAT(Outside(), ElementsAre());
+}
+
+TEST_F(LockPoolTest, TheSetServesAVisitOfAPooledLock) {
+  whole.Collect({0, 1, 2});
+  executors.Go(1, [this] { partitions[2]->lock().Visit(executors, [this] { ++collected; }); });
+  EXPECT_EQ(collected, 0);
+  whole.ServeVisits();
+  EXPECT_EQ(collected, 1);
+  whole.Release();
+  executors.RunAll();
+  EXPECT_THAT(Held(), ElementsAre(0, 0, 0));
+}
+
 struct OvertakingTest : LockSetTest {
   void Want(size_t executor) {
     executors.Go(executor, [this] {

@@ -7,6 +7,7 @@
 #include "engine/base/ids.h"
 #include "engine/exec/partition/copies/copy_versions.h"
 #include "engine/exec/partition/local_keys.h"
+#include "engine/exec/partition/locks/lock_pool.h"
 #include "engine/exec/partition/locks/partition_lock.h"
 #include "engine/exec/partition/locks/script_lock.h"
 #include "engine/exec/partition/memory_account.h"
@@ -22,21 +23,24 @@ class Partition {
     keyspace_->MoveStatsTo(stats_);
     if (id == ShardId{0} && keyspace_->shard_count() > 1) {
       script_lock_ = std::make_unique<ScriptLock>(keyspace_->shard_count());
+      lock_pool_ = std::make_unique<LockPool>(keyspace_->shard_count());
     }
   }
 
   // Required before several executors use it. `clock` outlives the partition.
   void SetClock(env::Clock& clock) {
     lock_.AllowOvertaking(clock, PartitionLock::Spinning::kOn);
+    if (script_lock_ == nullptr) return;
     // Scripts that take turns on several cores cost more than a series on one.
-    if (script_lock_ != nullptr)
-      script_lock_->mutex().AllowOvertaking(clock, PartitionLock::Spinning::kOff);
+    script_lock_->mutex().AllowOvertaking(clock, PartitionLock::Spinning::kOff);
+    lock_pool_->mutex.AllowOvertaking(clock, PartitionLock::Spinning::kOn);
   }
 
   ShardId id() const { return id_; }
   PartitionLock& lock() { return lock_; }
-  // The first of a node's several partitions owns the node's script lock. Null for any other partition.
+  // The first of a node's several partitions owns the node's script lock and lock pool. Null for any other partition.
   ScriptLock* script_lock() const { return script_lock_.get(); }
+  LockPool* lock_pool() const { return lock_pool_.get(); }
   // ---- under the lock ----
   Keyspace& keyspace() { return *keyspace_; }
   CopyVersions& copy_versions() { return copy_versions_; }
@@ -61,6 +65,7 @@ class Partition {
   std::unique_ptr<PartitionLender> lender_;  // outlives what it lends
   const std::unique_ptr<Keyspace> keyspace_;
   std::unique_ptr<ScriptLock> script_lock_;
+  std::unique_ptr<LockPool> lock_pool_;
   LocalKeys local_keys_;
   CopyVersions copy_versions_{keyspace_->open_reads()};
 };

@@ -1,14 +1,12 @@
 #include "engine/exec/partition/partition_set.h"
 
 #include <bit>
-#include <numeric>
+#include <ranges>
 
 namespace norn {
 
 std::vector<uint32_t> EveryPartition(uint32_t count) {
-  std::vector<uint32_t> all(count);
-  std::iota(all.begin(), all.end(), 0u);
-  return all;
+  return {std::from_range, std::views::iota(0U, count)};
 }
 
 void PartitionSet::AddAll() {

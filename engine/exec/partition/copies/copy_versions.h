@@ -31,6 +31,7 @@ class CopyVersions final : private OpenRead {
 
   // Returns the stamp for a copy of the current value of `key`.
   Stamp StampOf(const Key& key, env::Executor& executor);
+  bool MayHaveCopies() const { return executor_ != nullptr; }
   // Invalidates all copies of the partition's strings, and stops listening to writes.
   void EndCopies() {
     if (__builtin_expect(executor_ != nullptr, 0)) StopListening();

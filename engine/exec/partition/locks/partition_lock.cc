@@ -6,6 +6,7 @@
 #include "engine/base/check.h"
 #include "engine/base/plant.h"
 #include "engine/env/metered_executor.h"
+#include "engine/exec/partition/locks/lock_pool.h"
 
 namespace norn {
 namespace {
@@ -34,6 +35,7 @@ struct alignas(32) PartitionLock::Claim : env::Task {
     kRefused,    // the holder is marked as busy
     kDisplaced,  // the holder is waiting, possibly for a lock that this waiter holds
     kVisited,
+    kPooled,  // the waiter must go through the pool's mutex
   };
 
   explicit Claim(env::Executor& executor)
@@ -90,7 +92,7 @@ bool PartitionLock::Spin(env::Executor& executor) {
     backoff = std::min(backoff * 2, kBackoffMax);
     const uint64_t flags = executor.CompareAndSwap(&word_, kHeld, kHeld) & kFlags;
     if (flags == kHeld) continue;
-    if (flags != 0) return false;  // the holder is busy, is waiting, or has not run yet
+    if (flags != 0) return false;  // pooled; or the holder is busy, waits, or has not run yet
     if (TryTake(executor)) return true;
     limit = std::min(spent + kSpinPerHold, kSpinMax);
   }
@@ -111,6 +113,8 @@ BusyWith PartitionLock::Take(env::Executor& executor, bool refusable, Duration p
     stop_holding(GiveBackReason::kLongWait);
     return false;
   });
+  if (claim.outcome == Claim::Outcome::kPooled && !TakeFromPool(executor))
+    return Take(executor, refusable, patience, give_back);
   if (claim.outcome != Claim::Outcome::kDisplaced) return claim.refused_by;
   stop_holding(GiveBackReason::kHolderWaits);
   return Take(executor, refusable);
@@ -126,6 +130,8 @@ BusyWith PartitionLock::TakeOutOfOrder(env::Executor& executor, bool refusable, 
     tick();
     return true;
   });
+  if (claim.outcome == Claim::Outcome::kPooled && !TakeFromPool(executor))
+    return TakeOutOfOrder(executor, refusable, interval, tick);
   return claim.refused_by;
 }
 
@@ -135,6 +141,14 @@ void PartitionLock::Visit(env::Executor& executor, absl::FunctionRef<void()> loo
     claim.look = &look;
     Await(claim, Duration(), [] { return false; });
     if (claim.outcome == Claim::Outcome::kVisited) return;
+    if (claim.outcome == Claim::Outcome::kPooled) {
+      bool has_looked = false;
+      pool_->mutex.Visit(executor, [&] {
+        has_looked = is_pooled_;
+        if (has_looked) look();
+      });
+      return has_looked ? void() : Visit(executor, look);
+    }
   }
   look();
   Release(executor);
@@ -169,6 +183,10 @@ void PartitionLock::Await(Claim& claim, Duration interval, absl::FunctionRef<boo
 
 bool PartitionLock::Enqueue(Claim& claim) {
   for (uint64_t found = claim.executor->CompareAndSwap(&word_, kHeld, kHeld);;) {
+    if (found == kPooled) {
+      claim.outcome = Claim::Outcome::kPooled;
+      return false;
+    }
     if (claim.GivesUp(BusyIn(found), (found & kWaiting) != 0)) return false;
     claim.outcome = Claim::Outcome::kTaken;
     claim.other = std::bit_cast<Claim*>(found & ~kFlags);
@@ -296,6 +314,7 @@ void PartitionLock::MarkWaiting(env::Executor& executor) {
 }
 
 void PartitionLock::ServeVisits(env::Executor& executor) {
+  if (is_pooled_) return pool_->mutex.ServeVisits(executor);
   TakeArrivals(executor);
   AnswerSome([](Claim& claim) {
     if (claim.look == nullptr) return false;
@@ -303,6 +322,59 @@ void PartitionLock::ServeVisits(env::Executor& executor) {
     claim.outcome = Claim::Outcome::kVisited;
     return true;
   });
+}
+
+bool PartitionLock::IsHeld(env::Executor& executor) {
+  const uint64_t found = executor.CompareAndSwap(&word_, kHeld, kHeld);
+  return found == kPooled ? pool_->mutex.IsHeld(executor) : found != 0;
+}
+
+bool PartitionLock::IsFreeAtRest() const {
+  return word_.bits == kPooled ? pool_->mutex.IsFreeAtRest() : word_.bits == 0;
+}
+
+// ---- the pool (lock_pool.h) ----
+
+bool PartitionLock::ReleaseInto(env::Executor& executor, LockPool& pool, uint32_t index) {
+  if (pool_ == nullptr) {
+    pool_ = &pool;
+    index_in_pool_ = index;
+  }
+  CHECK(pool_ == &pool);
+  uses_.OnRelease();
+  is_pooled_ = first_ == nullptr && last_woken_ == nullptr && !uses_.is_armed() &&  // P2
+               executor.CompareAndSwap(&word_, kHeld, kPooled) == kHeld;
+  if (is_pooled_) return true;
+  PassOn(executor);
+  return false;
+}
+
+bool PartitionLock::LeavePool(env::Executor& executor) {
+  if (!is_pooled_) return false;
+  is_pooled_ = false;
+  pool_->outside.push_back(index_in_pool_);  // P1
+  CHECK(executor.CompareAndSwap(&word_, kPooled, kHeld) == kPooled);
+  return true;
+}
+
+bool PartitionLock::TryTakeFromPool(env::Executor& executor) {
+  if (!pool_->mutex.TryTake(executor)) return false;
+  const bool is_taken = LeavePool(executor);
+  pool_->mutex.Release(executor);
+  return is_taken;
+}
+
+bool PartitionLock::TakeFromPool(env::Executor& executor) {
+  const bool parks = !pool_->mutex.TakeSpinning(executor);
+  const Instant since = Now();
+  if (parks) pool_->mutex.Take(executor, /*refusable=*/false);  // P3
+  const bool is_taken = LeavePool(executor);
+  pool_->mutex.Release(executor);
+  if (is_taken && parks) {
+    ++waits_.count;
+    waits_.nanos += static_cast<uint64_t>((Now() - since).ns);
+  }
+  return is_taken;
 }
 
 }  // namespace norn

@@ -21,7 +21,8 @@
 // A fiber that only reads need not wait until a long hold ends. It can request a visit: the holder
 // runs the reader's callback on the holder's executor, at the holder's next pause.
 //
-// Executors share only one word. The word is 0 while the lock is free. Otherwise it contains kHeld,
+// Executors share only one word. The word is 0 while the lock is free, and kPooled while it is in a
+// LockPool. Otherwise it contains kHeld,
 // the holder's BusyWith, whether the holder is waiting, and a pointer to a stack of the claims
 // (waiters) that arrived since the holder last emptied that stack. Only the holder accesses the
 // other mutable members.
@@ -29,6 +30,7 @@
 #include <cstdint>
 
 #include "absl/functional/function_ref.h"
+#include "engine/base/check.h"
 #include "engine/base/time.h"
 #include "engine/env/clock.h"
 #include "engine/env/executor.h"
@@ -46,6 +48,8 @@ struct LockWaits {
   uint64_t nanos = 0;
 };
 
+struct LockPool;
+
 class PartitionLock {
  public:
   static constexpr Duration kStarving = Duration::Millis(1);
@@ -60,7 +64,10 @@ class PartitionLock {
   }
 
   // Takes the lock if it is free, and returns whether it did. Never parks.
-  bool TryTake(env::Executor& executor) { return executor.CompareAndSwap(&word_, 0, kHeld) == 0; }
+  bool TryTake(env::Executor& executor) {
+    const uint64_t found = executor.CompareAndSwap(&word_, 0, kHeld);
+    return __builtin_expect(found == 0, 1) || (found == kPooled && TryTakeFromPool(executor));
+  }
   // Like TryTake, but spins for some microseconds while the holder is running.
   bool TakeSpinning(env::Executor& executor) { return TryTake(executor) || Spin(executor); }
 
@@ -87,6 +94,9 @@ class PartitionLock {
     if (first_ == nullptr && executor.CompareAndSwap(&word_, kHeld, 0) == kHeld) return;
     PassOn(executor);
   }
+  // Like Release, but the lock enters `pool` unless a fiber or a watcher waits for it. Returns
+  // whether it did. `index` is its partition's. Requires the pool's mutex.
+  bool ReleaseInto(env::Executor& executor, LockPool& pool, uint32_t index);
 
   // Marks the holder as busy until it releases the lock. Current and future waiters that are
   // `refusable` are refused. Requires that the caller holds the lock.
@@ -104,17 +114,18 @@ class PartitionLock {
   void ServeVisits(env::Executor& executor);
 
   // Returns true if any fiber holds the lock.
-  bool IsHeld(env::Executor& executor) {
-    return executor.CompareAndSwap(&word_, kHeld, kHeld) != 0;
-  }
+  bool IsHeld(env::Executor& executor);
 
   // Returns true if the lock is free, without synchronization. Requires that no executor is
   // running.
-  bool IsFreeAtRest() const { return word_.bits == 0; }
+  bool IsFreeAtRest() const;
 
   // Both accessors require that the caller holds the lock.
   const LockWaits& waits() const { return waits_; }
-  UseWatch& uses() { return uses_; }
+  UseWatch& uses() {
+    CHECK(!is_pooled_);  // P2 of lock_pool.h
+    return uses_;
+  }
 
  private:
   // One fiber's request for the lock, stored on that fiber's stack. To wake the fiber, the holder
@@ -127,17 +138,23 @@ class PartitionLock {
   // The lock was handed to a fiber that has not run yet.
   static constexpr uint64_t kHandedOver = 16;
   static constexpr uint64_t kFlags = 31;
+  static constexpr uint64_t kPooled = 2;  // the whole word; it lacks kHeld, unlike any held one
 
   static BusyWith BusyIn(uint64_t bits) {
     return static_cast<BusyWith>((bits & (kWaiting - 1)) >> kBusyShift);
   }
   Instant Now() const { return clock_ != nullptr ? clock_->Now() : Instant(); }
   bool Spin(env::Executor& executor);
+  // These three take the lock out of the pool, or return false if another fiber has done so. The
+  // first also fails if the pool's mutex is held, the second parks for it, and the third requires it.
+  bool TryTakeFromPool(env::Executor& executor);
+  bool TakeFromPool(env::Executor& executor);
+  bool LeavePool(env::Executor& executor);
   // Parks until `claim` has an outcome. Calls `on_timeout` after each `interval`, until
   // `on_timeout` returns false.
   void Await(Claim& claim, Duration interval, absl::FunctionRef<bool()> on_timeout);
   // Pushes `claim` onto the stack in word_. Returns false instead if the claim has an outcome at
-  // once, because the lock was free or the waiter gives up.
+  // once, because the lock was free or pooled, or the waiter gives up.
   bool Enqueue(Claim& claim);
   // Moves the newly arrived claims from word_ to the holder's queue, and sets the flags of word_ to
   // the holder's state plus `more_flags`.
@@ -161,6 +178,7 @@ class PartitionLock {
   UseWatch uses_;
   BusyWith busy_ = BusyWith::kNothing;
   bool waiting_ = false;
+  bool is_pooled_ = false;  // changes only under the pool's mutex, whose holder may also read it
   LockWaits waits_;
   Instant next_hand_off_ = Instant::Past();
   // The claim that was woken last, until it has tried to take the lock. Never dereferenced.
@@ -169,6 +187,9 @@ class PartitionLock {
   // ---- constant after AllowOvertaking ----
   env::Clock* clock_ = nullptr;  // if null, there is no overtaking, and waits are not timed
   Spinning spinning_ = Spinning::kOff;
+  // ---- constant after the first ReleaseInto ----
+  uint32_t index_in_pool_ = 0;
+  LockPool* pool_ = nullptr;
 };
 
 }  // namespace norn

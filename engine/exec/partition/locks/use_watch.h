@@ -33,6 +33,8 @@ class UseWatch {
   void NoteUnchanged(PartitionWatcher watcher) { exempt_ |= armed_ & BitOf(watcher); }
   void NoteUnchanged() { exempt_ = armed_; }
 
+  // Tells whether a release could set a flag.
+  bool is_armed() const { return armed_ != 0; }
   void OnRelease() {
     if (__builtin_expect(armed_ != 0, 0)) Report();
   }
