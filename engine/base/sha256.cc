@@ -1,5 +1,6 @@
 #include "engine/base/sha256.h"
 
+#include <openssl/evp.h>
 #include <openssl/hmac.h>
 #include <openssl/sha.h>
 
@@ -20,8 +21,10 @@ std::string HexOfDigest(const Sha256Digest& digest) {
 }  // namespace
 
 std::string Sha256Hex(std::string_view bytes) {
+  // Without this, OpenSSL looks the algorithm up under a lock for each digest.
+  static const EVP_MD* const kSha256 = EVP_MD_fetch(nullptr, "SHA2-256", nullptr);
   Sha256Digest digest;
-  SHA256(reinterpret_cast<const unsigned char*>(bytes.data()), bytes.size(), digest.data());
+  CHECK(EVP_Digest(bytes.data(), bytes.size(), digest.data(), nullptr, kSha256, nullptr) == 1);
   return HexOfDigest(digest);
 }
 

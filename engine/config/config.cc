@@ -2,6 +2,7 @@
 
 #include "engine/base/check.h"
 #include "engine/base/glob.h"
+#include "engine/base/words.h"
 #include "engine/config/budget_plan.h"
 #include "engine/config/durability.h"
 #include "engine/config/node_timeout.h"
@@ -11,7 +12,6 @@
 
 #include <algorithm>
 #include <cstddef>
-#include <set>
 
 namespace norn::config {
 namespace {
@@ -139,11 +139,15 @@ uint64_t PercentOfMemory(const Options& options, int64_t percent) {
 std::vector<std::pair<std::string, std::string>> Get(const Config& config,
                                                      std::span<const std::string_view> patterns) {
   std::vector<std::pair<std::string, std::string>> found;
-  std::set<std::string> listed;
+  std::vector<bool> listed(2 * OptionTable().size());  // each row's name, then its alias
   const auto list = [&](const Row& row, std::string_view name) {
-    if (!listed.insert(Lower(name)).second) return;
-    const std::string value = Format(row, config.options);
-    found.emplace_back(name, row.Has(kWriteOnly) && !value.empty() ? "(redacted)" : value);
+    const size_t at =
+        2 * static_cast<size_t>(&row - OptionTable().data()) + !WordIs(name, row.name);
+    if (listed.at(at)) return;
+    listed[at] = true;
+    std::string value = Format(row, config.options);
+    if (row.Has(kWriteOnly) && !value.empty()) value = "(redacted)";
+    found.emplace_back(name, std::move(value));
   };
   for (const std::string_view pattern : patterns) {
     if (pattern.find_first_of("[*?") == std::string_view::npos) {

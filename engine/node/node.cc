@@ -65,6 +65,28 @@ compression::CompressionPolicy CompressionPolicyOf(const config::Options& option
   return policy;
 }
 
+// What each keyspace keeps of the options.
+struct KeyspaceSettings {
+  KeyspaceSettings(const config::Options& options, compression::ValueCompressor& compressor)
+      : access(AccessPolicyOf(options)),
+        compression(CompressionPolicyOf(options, compressor)),
+        deletion_words{.expired = DeletionWord(options.lazyfree_lazy_expire),
+                       .evicted = DeletionWord(options.lazyfree_lazy_eviction)},
+        wanted_events(options.notify_keyspace_events) {}
+
+  void ApplyTo(Keyspace& keyspace) const {
+    keyspace.set_access_policy(access);
+    keyspace.set_compression(compression);
+    keyspace.set_deletion_words(deletion_words);
+    keyspace.events().set_wanted(wanted_events);
+  }
+
+  AccessPolicy access;
+  compression::CompressionPolicy compression;
+  Keyspace::DeletionWords deletion_words;
+  uint32_t wanted_events;
+};
+
 std::string RandomHex40(env::Entropy& entropy) {
   std::string text;
   while (text.size() < 40) {
@@ -97,7 +119,8 @@ Node::Node(env::Env& env, config::Config config, HostFacts host)
   MakeTier();
   indexes_ = std::make_unique<IndexService>(*states_[0]);
   for (ExecutorState* state : states_) state->indexes = indexes_.get();
-  for (Keyspace* keyspace : keyspace_pointers_) ApplyToKeyspace(*keyspace, config.options);
+  const KeyspaceSettings settings(config.options, compressor_);
+  for (Keyspace* keyspace : keyspace_pointers_) settings.ApplyTo(*keyspace);
   access_ = std::make_unique<NodeAccess>(*this);
   std::vector<ClientRegistry*> registries;
   for (const auto& executor : executors_) registries.push_back(&executor->clients);
@@ -365,9 +388,10 @@ void Node::AdoptConfig(const config::Config& config) {
     ApplyToEngine(*executors_[i]);
   });
   Here().state.scripts->EvictExcess();
-  OnEveryShard([&](uint32_t, Keyspace& keyspace) { ApplyToKeyspace(keyspace, config.options); });
+  const KeyspaceSettings settings(config.options, compressor_);
+  OnEveryShard([&](uint32_t, Keyspace& keyspace) { settings.ApplyTo(keyspace); });
   if (cold_store_ != nullptr) cold_codec_.Adopt(config.options);
-  CountAnew(*states_[0]);
+  if (config::DataCapacity(config.options) != 0 || cold_store_ != nullptr) CountAnew(*states_[0]);
   const auto refresh = [this](uint32_t i) { RefreshBudget(*states_[i]); };
   // A new budget finds the allocator's counter of the thread on which it is first refreshed.
   const auto refresh_asleep = [&](uint32_t i) {
@@ -396,14 +420,6 @@ void Node::ApplyToEngine(PerExecutor& here) {
   if (counts != (here.state.slot_counters != nullptr)) {
     here.state.slot_counters = counts ? std::make_unique<SlotCounters>() : nullptr;
   }
-}
-
-void Node::ApplyToKeyspace(Keyspace& keyspace, const config::Options& options) {
-  keyspace.set_access_policy(AccessPolicyOf(options));
-  keyspace.set_compression(CompressionPolicyOf(options, compressor_));
-  keyspace.set_deletion_words({.expired = DeletionWord(options.lazyfree_lazy_expire),
-                               .evicted = DeletionWord(options.lazyfree_lazy_eviction)});
-  keyspace.events().set_wanted(options.notify_keyspace_events);
 }
 
 // ---- shards ----

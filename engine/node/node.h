@@ -220,7 +220,6 @@ class Node : public NodeControl {
   void MakeHousekeeping();
   void AdoptConfig(const config::Config& config);
   void ApplyToEngine(PerExecutor& here);
-  void ApplyToKeyspace(Keyspace& keyspace, const config::Options& options);
 
   env::Env& env_;
   Balancer balancer_{env_.executor()};

@@ -8,6 +8,7 @@
 #include "engine/base/check.h"
 #include "engine/base/plant.h"
 #include "engine/fiber/spawn.h"
+#include "engine/fiber/visit.h"
 #include "engine/pubsub/remote_answers.h"
 #include "engine/session/endpoint_ids.h"
 
@@ -197,7 +198,10 @@ void Invalidations::Tell(std::span<TrackingTable* const> tables, ClientId cause,
       std::make_shared<const KeyChanges>(KeyChanges{std::move(changes), cause, at_replica});
   PassToEndpoints(batch);
   std::set<uint32_t> reached;
-  for (uint32_t i = 0; everything && i < clients_.size(); ++i) reached.insert(i);
+  if (everything) {
+    const auto has_no_client = [this](uint32_t i) { return clients_[i].empty(); };
+    reached.insert_range(VisitSleeping(executor_, clients_.size(), has_no_client));
+  }
   for (const TrackingTable::Change& change : batch->changes) {
     for (const TrackingTable::Reader& reader : change.readers) {
       if (reader.executor != TrackingTable::kAtEndpoint) reached.insert(reader.executor);

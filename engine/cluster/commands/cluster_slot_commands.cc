@@ -373,8 +373,9 @@ std::vector<SlotCount> CountsOfShard(const ClusterCall& call, const SlotUsages& 
   std::vector<SlotCount> counts;
   const ClusterNode* primary = PrimaryHere(call.member->view());
   if (primary == nullptr) return counts;
-  for (const SlotId slot : ToSet(primary->slots)) {
-    if (slot < range.first || slot > range.last) continue;
+  const SlotSet own = ToSet(primary->slots);
+  for (SlotId slot = range.first; slot <= range.last; ++slot.value) {
+    if (!own.Contains(slot)) continue;
     counts.push_back({slot, call.keys.KeysInSlot(slot, std::nullopt)});
     if (usages) counts.back().usage = (*usages)[slot.value];
   }

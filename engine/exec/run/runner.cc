@@ -418,8 +418,10 @@ void Runner::TellOthers(const CommandRef& command, const Session& session, DbInd
 
 [[gnu::noinline]] void Runner::PassOnChanges(std::span<const uint32_t> partitions, ClientId cause) {
   std::vector<TrackingTable*> tables;
-  for (const uint32_t partition : partitions)
-    tables.push_back(&state_.keyspaces[partition]->tracking());
+  for (const uint32_t partition : partitions) {
+    Keyspace& keyspace = *state_.keyspaces[partition];
+    if (keyspace.has_tracked_changes()) tables.push_back(&keyspace.tracking());
+  }
   state_.node.invalidations().Tell(tables, cause, !state_.routes.is_primary);
 }
 

@@ -49,6 +49,7 @@ bool PartitionSummary::Refresh(const ExecutorState& state, Scope scope,
 }
 
 bool PartitionSummary::TryRefresh(const ExecutorState& state, Scope scope) {
+  if (scope == Scope::kKeyCounts && !keys_changed_.Next(0)) return true;  // S1
   const std::vector<uint32_t> partitions = Outdated(scope);
   LockSet others(state.env.executor(), state.partitions);
   for (const uint32_t partition : std::span(partitions).subspan(1)) {
