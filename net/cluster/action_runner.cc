@@ -260,6 +260,7 @@ void ActionRunner::Follow(const action::Follow& follow) {
   const bool tls = context_.options().tls_replication;
   turning_ = true;
   parts_.slot_orders.OnFollow();
+  context_.migrations.OnFollow();
   // S6 of sync_keeper.h: another shard's data will replace this node's.
   if (!follow.same_shard) context_.replication.sync().data_id().Discard();
   context_.replication.ExpectPrimary(parts_.peers, context_.member->view().self().primary.str());

@@ -269,6 +269,13 @@ void SlotMigrations::Tick() {
   if (primary && context_.Now() >= rejoin_from_) RejoinShard();
 }
 
+// A migration that is parked meanwhile might otherwise wake when this node is a primary again.
+void SlotMigrations::OnFollow() {
+  for (const auto& job : exports_.all())
+    job->machine.Abort("this node is no longer a primary", false);
+  for (const auto& job : imports_.all()) job->machine.Lose();
+}
+
 // This node was replaced while it had slots that its successor had not heard of: they came a moment before. Nobody else can
 // claim them, so a shard would have two primaries for ever. They follow the others, with their keys, and then this node does.
 void SlotMigrations::RejoinShard() {

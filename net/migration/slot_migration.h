@@ -29,6 +29,9 @@ class SlotMigrations : private JournalListener, private MigrationList {
   bool Run(const cluster::ClusterCall& call);
   // Ten times a second: targets whose source went silent, slots that were given up and that nobody asks for. Never parks.
   void Tick();
+  // Ends the migrations whose slots have not changed owner, because this node becomes a replica. A copy lacks
+  // what another primary writes meanwhile. Never parks.
+  void OnFollow();
   // Puts a GRANT for the slots that are given up into the stream, for a replica that may have missed it. Never parks.
   void RepeatGrants();
   bool Busy(const cluster::SlotSet& slots) const override;
