@@ -24,12 +24,12 @@ FLAGS = {"enable-debug-command": "yes"}
 
 
 class Size(NamedTuple):
-    count: int
+    elements: int
     length_bytes: int
     copies: int  # of the fixture and the form in one request, so that the cost of the wake-up is small
 
     def encoder(self, row: Row) -> Encoder:
-        return Encoder(max(self.count // 100, 2) if row.has_long_elements else self.count, self.length_bytes)
+        return Encoder(max(self.elements // 100, 2) if row.has_long_elements else self.elements, self.length_bytes)
 
     def repeated(self, commands: list[str]) -> list[str]:
         return commands if self.copies == 1 else [text for copy in range(self.copies) for text in with_key_suffix(commands, copy)]

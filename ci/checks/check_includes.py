@@ -100,7 +100,8 @@ WRAPPED = [
     (re.compile(r"^rapidjson/"), ("engine/families", "net", "scenarios")),
     (re.compile(r"^jemalloc/"), ("server",)),
     (re.compile(r"^openssl/(sha|hmac)"), ("engine/base",)),
-    (re.compile(r"^openssl/(?!sha|hmac)"), ("engine/tls",)),
+    (re.compile(r"^openssl/evp"), ("engine/base", "engine/tls")),
+    (re.compile(r"^openssl/(?!sha|hmac|evp)"), ("engine/tls",)),
     (re.compile(r"^(gtest|gmock|rapidcheck)"), None),  # tests only, see below
 ]
 

@@ -171,6 +171,13 @@ void DrawHarmlessOptions(Needs /*plan*/, Prng& prng, Scenario* scenario) {
   }
 }
 
+// Tells whether a step sets a memory limit of a few bytes, under which no permit is granted.
+bool SetsTinyMemoryLimit(const Scenario& scenario) {
+  return std::ranges::any_of(scenario.drill.steps, [](const std::string& step) {
+    return step.contains(" memory-limit ") && !step.ends_with('b');
+  });
+}
+
 void DrawKnobs(Needs /*plan*/, Prng& prng, Scenario* scenario) {
   // `fill` writes megabytes where other scenarios have kilobytes. Pieces of a few bytes would then take millions of events.
   constexpr size_t kFillScale = 64;
@@ -180,6 +187,8 @@ void DrawKnobs(Needs /*plan*/, Prng& prng, Scenario* scenario) {
   for (const KnobRow& knob : KnobTable()) {
     const bool is_of_feature = knob.id == "dictionary-bytes" || knob.id.starts_with("tier-");
     if (is_of_feature || prng.Below(4) >= quarters) continue;
+    // The command that raises such a limit again would need a permit.
+    if (knob.id == "small-request-bytes" && SetsTinyMemoryLimit(*scenario)) continue;
     size_t value = knob.least * Pick(prng, std::array<size_t, 4>{1, 1, 2, 7});
     if (fills && knob.id.ends_with("-bytes")) value = std::max(value * kFillScale, kFillBytesMin);
     scenario->drill.knobs.push_back(fmt::format("{} {}", knob.id, value));

@@ -39,7 +39,10 @@ class ExactWriter {
     while (!bounds_.is_over) {
       WriteUntilAcknowledged();
       const int64_t distance_ns = std::abs((site_.Now() - bounds_.strikes_at).ns);
-      site_.Sleep(Duration::Nanos(site_.prng().Between(0, distance_ns / kPauseDivisor)));
+      const Duration pause = Duration::Nanos(site_.prng().Between(0, distance_ns / kPauseDivisor));
+      site_.Sleep(pause);
+      // The option `timeout` closes an idle connection after a second at the earliest.
+      if (pause > Duration::Millis(900) && site_.Option("timeout", "0") != "0") router_.Close();
     }
   }
 
