@@ -66,6 +66,16 @@ class Lag(StatusCase):
         self.assertNotIn("replica-lag", codes(self.status(address(self.replica_behind(1.7, answers_again=True)))))
 
 
+class Snapshots(StatusCase):
+    def test_a_failed_first_save_is_no_snapshot(self):
+        for saved_at, age_s in ((900, None), (970, 30)):
+            fields = f"role:master server_time_usec:1000000000 uptime_in_seconds:100 rdb_saves:2 rdb_last_bgsave_status:err rdb_last_save_time:{saved_at}"
+            server = InfoServer(lambda _, fields=fields: fields)
+            self.addCleanup(server.server_close)
+            self.addCleanup(server.shutdown)
+            self.assertEqual(self.status(address(server))["nodes"][0]["snapshot_age_s"], age_s)
+
+
 class Status(StatusCase):
     def test_one_server_with_a_password_and_tls(self):
         certificates = Certificates(self.path())

@@ -63,12 +63,13 @@ NodeRow RowOf(const ClusterStatus& status, size_t index, std::optional<size_t> s
     if (report.fields.contains(server + "_version"))
       row.version = server + " " + report.Text(server + "_version");
   }
-  // Before its first save, a server reports the time of its start.
-  if (report.Number("rdb_saves") > 0) {
-    row.snapshot_age_s = std::max<int64_t>(
-        WallTime{report.Number("server_time_usec")}.unix_s() - report.Number("rdb_last_save_time"),
-        0);
-  }
+  // Before its first save, a server reports the time of its start. It counts failed saves too.
+  const int64_t age_s = std::max<int64_t>(
+      WallTime{report.Number("server_time_usec")}.unix_s() - report.Number("rdb_last_save_time"),
+      0);
+  const bool may_have_none = report.Text("rdb_last_bgsave_status") == "err" &&
+                             age_s + 1 >= report.Number("uptime_in_seconds");
+  if (report.Number("rdb_saves") > 0 && !may_have_none) row.snapshot_age_s = age_s;
   if (report.Number("archive_active") == 1) row.archive_lag_ms = figure("archive_lag_milliseconds");
   row.role = status.nodes[index].is_rival ? "primary" : row.role;
   if (!shard || status.nodes[index].is_rival) return row;

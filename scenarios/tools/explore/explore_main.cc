@@ -79,13 +79,13 @@ class Explorer {
   void Summarise() const {
     for (const auto& [name, count] : met_again_) fmt::print("known: {} {} times\n", name, count);
     if (left_out_ > 0) {
-      fmt::print("{} seeds left out, which mix this release with {}: ci/releases builds it\n",
-                 left_out_, kLastRelease);
+      fmt::print(
+          "{} seeds left out, which mix this release with {}: ci/releases builds it, and "
+          "NORN_RELEASES names its folder\n",
+          left_out_, kLastRelease);
     }
     if (!mixed_releases_) {
-      fmt::print(
-          "no upgrade was checked: no scenario mixed two releases (ci/releases builds the earlier "
-          "ones)\n");
+      fmt::print("no upgrade was checked: no scenario mixed two releases\n");
     }
     if (with_later_option_ > 0) {
       fmt::print("{} scenarios left out, which set an option that the release lacks\n",
@@ -491,7 +491,7 @@ CLI::App* ExploreCommand::AddTo(CLI::App& app, std::string& seeds) {
   const std::map<std::string, double> units = {{"s", 1}, {"m", 60}, {"h", 3600}};
   verb->add_option("--for", for_s, "end after this time: 90s, 2h (default: 10m, or the seeds)")
       ->transform(CLI::AsNumberWithUnit(units))
-      ->check(CLI::PositiveNumber);
+      ->check(CLI::Range(0.001, 1e9));
   verb->add_option("--seeds", seeds, "play seeds FIRST..LAST (default: from 1 on)");
   verb->add_option("--jobs", jobs, "worker processes (default: one for each core)")
       ->check(CLI::Range(uint64_t{1}, uint64_t{1024}));
