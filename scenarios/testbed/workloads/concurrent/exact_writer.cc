@@ -56,9 +56,12 @@ class ExactWriter {
     const NodeSection& node = site_.scenario().node;
     const bool is_slow = node.load_time_ns.high + node.save_time_ns.high > 0;
     const bool awaits_nodes = UsesEndpoint() && (is_slow || bounds_.silences_host);
+    // An endpoint closes its subscribers when another node dies, since they may have missed messages.
+    const bool loses_feed = UsesEndpoint() && bounds_.stopped_node && !bounds_.stops_in_order;
     RouterSettings settings = site_.RouterSettingsWith(
         kExactReplyTimeout + (bounds_.holds_writes ? bounds_.delay_max : Duration()),
-        awaits_nodes ? connection::kTracking | connection::kSubscription : connection::kNothing);
+        (awaits_nodes ? connection::kTracking : connection::kNothing) |
+            (awaits_nodes || loses_feed ? connection::kSubscription : connection::kNothing));
     settings.draw_node = [this] { return NextAddress(); };
     return settings;
   }

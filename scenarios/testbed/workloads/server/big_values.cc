@@ -77,8 +77,7 @@ class BigValue {
     }
     if (type_.key == "h0" && !site_.prng().OneIn(3)) AddFieldDeadlines();
     if (type_.key == "r0") AddGroup();
-    // A volatile policy may evict a key with a TTL.
-    if (site_.prng().OneIn(3) && !ScenarioText(site_.scenario()).contains("volatile-"))
+    if (site_.prng().OneIn(3) && MayHaveTtl())
       send_({Args("PEXPIREAT {} {}", type_.key, kFarUnixMs)});
   }
 
@@ -90,10 +89,14 @@ class BigValue {
     }
     const std::string_view change = changes[site_.prng().Below(changes.size())];
     const int64_t number = site_.prng().Between(1, count_);
+    if (change.starts_with("GETEX") && !MayHaveTtl()) return;
     send_({SplitArgs(Replaced(change, '#', std::to_string(number)))});
   }
 
  private:
+  // A volatile policy may evict a key with a TTL.
+  bool MayHaveTtl() const { return !ScenarioText(site_.scenario()).contains("volatile-"); }
+
   // Returns an integer where elements have no bytes to fill.
   std::string Element(int64_t number) const {
     std::string text = std::to_string(number * 7919);

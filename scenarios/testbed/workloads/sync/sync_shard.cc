@@ -4,6 +4,7 @@
 #include <set>
 
 #include "engine/base/key_slot.h"
+#include "scenarios/testbed/run/site_faults.h"
 
 namespace norn::scenarios::workloads {
 namespace {
@@ -143,7 +144,13 @@ bool SyncShard::TryAppend(size_t node, Duration within, size_t padding) {
 }
 
 void SyncShard::Append(size_t node, size_t padding) {
-  const bool acknowledged = TryAppend(node, kSetWithin, padding);
+  // Faults may keep the voters from agreeing on a smaller set until the write is UNCOMMITTED.
+  const Instant retries_end = site_.Now() + FaultDelayMax(site_);
+  bool acknowledged = TryAppend(node, kSetWithin, padding);
+  while (!acknowledged && site_.Now() < retries_end) {
+    site_.Sleep(Duration::Millis(100));
+    acknowledged = TryAppend(node, kSetWithin, padding);
+  }
   site_.Judge(CheckId::kOptionsHold, acknowledged ? ""
                                                   : fmt::format("node{} takes no write: {}", node,
                                                                 site_.host(node).LastWords()));
