@@ -144,7 +144,8 @@ class Advice(StatusCase):
         self.assert_serves(replica)
 
     def test_an_empty_primary_waits_for_a_silent_member(self):
-        primary, replica, witness = self.filled({"cluster-node-timeout": "15000"})
+        # For a member without files the wait would end after a second.
+        primary, replica, witness = self.filled({**SNAPSHOTS, "cluster-node-timeout": "15000", "target-sync-replicas": "0"})
         replica.kill()
         primary.kill()
         os.remove(f"{primary.folder}/dump.rdb")

@@ -208,7 +208,7 @@ inline constexpr std::array<PlantStory, kPlants.size()> kPlantStories = {{
     {"series-revived", "scenarios/production/series.toml", "replies_true"},
     {"series-lost", "scenarios/production/series.toml", "replies_true"},
     {"series-carried", "scenarios/production/series_queries.toml", "replies_true"},
-    {"series-policy", "scenarios/production/series.toml", "copies_equal or errors_justified", 3},
+    {"series-policy", "scenarios/production/series.toml", "copies_equal or errors_justified", 2},
     {"search-stale", "scenarios/search/cluster.toml", "replies_true", 23},
     {"search-lost", "scenarios/search/cluster.toml", "replies_true"},
     {"search-doubled", "scenarios/search/cluster.toml", "replies_true"},
