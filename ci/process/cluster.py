@@ -8,7 +8,7 @@ import threading
 import time
 import zlib
 
-from harness import HOST, NORN, FolderCase, free_port, wait_for
+from harness import HOST, NORN, FolderCase, Server, free_port, wait_for
 from wire import ErrorReply, WireError
 
 REDIS = "redis-server"
@@ -134,6 +134,12 @@ class ClusterCase(FolderCase):
             sections = [server.info("replication") for server in servers]
             return all(s.get("master_link_status", "up") == "up" for s in sections)
         wait_for(linked, "every replica is linked", 60)
+
+    def await_vote(self, voter: Server, server: Server) -> None:
+        def votes() -> bool:
+            with open(f"{server.folder}/nodes.conf", encoding="utf-8") as file:
+                return f",v{me(voter).id}:1" in file.read()
+        wait_for(votes, "the node is in the voter table")
 
     def await_agreement(self, servers):
         """All see the same owners, no slot is open, and nobody fails."""

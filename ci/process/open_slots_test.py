@@ -249,6 +249,9 @@ class ReplacedSource(OpenSlotCase):
         self.open()
         target_id = me(self.target).id
         wait_for(lambda: self.source.ask("MIGRATE", HOST, self.target.port, "", 0, 20000, "REPLACE", "KEYS", MOVED, STAYS) == "OK", "moved")
+        # A source that is still the only voter would keep its lease.
+        for server in (self.target, self.replicas[0]):
+            self.await_vote(server, self.source)
         for server in (self.target, self.replicas[0]):
             self.pause(server)
         wait_for(lambda: code(self.source.ask("CLUSTER", "COUNTKEYSINSLOT", SLOT)) == "CLUSTERDOWN", "the lease has ended", 10)

@@ -229,7 +229,7 @@ class Replicas(ReplicationCase):
         wait_for(lambda: waits(primary), "it waits")
         self.assertEqual(primary.ask("SHUTDOWN", "ABORT"), "OK")
         with primary.wire(1) as wire, self.assertRaises(TimeoutError):
-            wire.run("SET", "a", "1")
+            self.fail(f"{wire.run('SET', 'a', '1')}: {primary.log()}")
         self.go_on(replica)
         wait_for(lambda: replica.info("replication")["role"] == "master", "the replica leads", 60)
         wait_for(lambda: linked(primary), "the primary follows it")

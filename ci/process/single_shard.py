@@ -88,18 +88,12 @@ class SingleShardCase(ClusterCase):
             return bool(info.get("master_link_status") == "up" and info.get("sync_member", "1") == "1")
         wait_for(in_step, "the replica is in step")
 
-    def await_vote(self, voter: Server, server: Server) -> None:
-        def votes() -> bool:
-            with open(f"{server.folder}/nodes.conf", encoding="utf-8") as file:
-                return f",v{me(voter).id}:1" in file.read()
-        wait_for(votes, "the node is in the voter table")
-
     def fail_over(self, sentinel: Server) -> None:
         """A Sentinel may not have heard yet that the replica has its copy."""
         wait_for(lambda: self.ask_sentinel(sentinel, "FAILOVER", NAME) == "OK", "SENTINEL FAILOVER is accepted")
 
-    def shard(self, flags: Optional[dict[str, str]] = None) -> tuple[Server, Server, Server]:
-        primary, replica = self.member(flags), self.member(flags)
+    def shard(self, flags: Optional[dict[str, str]] = None, primary_flags: Optional[dict[str, str]] = None) -> tuple[Server, Server, Server]:
+        primary, replica = self.member({**(flags or {}), **(primary_flags or {})}), self.member(flags)
         witness = self.member({"cluster-witness": "yes", "endpoint-port": str(free_port())})
         primary.ask("CLUSTER", "ADDSLOTSRANGE", "0", "16383")
         for other in (replica, witness):
