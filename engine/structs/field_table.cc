@@ -19,6 +19,12 @@ char* CopyText(std::string_view text, char* out) {
   return out + text.size();
 }
 
+// A long value always has room for a deadline, so that giving it one copies nothing.
+bool HasRoomForDeadline(bool has_deadline, size_t value_bytes) {
+  constexpr size_t kLongValueBytes = 4096;
+  return has_deadline || value_bytes >= kLongValueBytes;
+}
+
 // The allocator's smallest class holds a member of up to six bytes.
 size_t FieldAllocationBytes(size_t bytes) { return bytes <= 8 ? 8 : AllocationBytes(bytes); }
 
@@ -29,8 +35,9 @@ size_t FieldAllocationBytes(size_t bytes) { return bytes <= 8 ? 8 : AllocationBy
 Field* Field::New(const Parts& parts) {
   const bool has_value = !parts.value.empty();
   const bool has_deadline = parts.deadline_ms != kNoDeadline;
+  const bool has_room = HasRoomForDeadline(has_deadline, parts.value.size());
   const size_t bytes = 1 + VarintBytes(parts.name.size()) +
-                       (has_value ? VarintBytes(parts.value.size()) : 0) + (has_deadline ? 8 : 0) +
+                       (has_value ? VarintBytes(parts.value.size()) : 0) + (has_room ? 8 : 0) +
                        parts.name.size() + parts.value.size();
   void* memory = AllocateValueBlock(FieldAllocationBytes(bytes));
   Field* field = new (memory) Field;
@@ -38,7 +45,7 @@ Field* Field::New(const Parts& parts) {
       static_cast<uint8_t>((has_value ? kHasValue : 0) | (has_deadline ? kHasDeadline : 0));
   char* out = PutVarint(parts.name.size(), static_cast<char*>(memory) + 1);
   if (has_value) out = PutVarint(parts.value.size(), out);
-  if (has_deadline) {
+  if (has_room) {
     std::memcpy(out, &parts.deadline_ms, sizeof(parts.deadline_ms));
     out += sizeof(parts.deadline_ms);
   }
@@ -55,7 +62,7 @@ Field::Parts Field::Read() const {
   const char* at = reinterpret_cast<const char*>(this) + 1;
   const size_t name_bytes = TakeVarint(at);
   const size_t value_bytes = (head_ & kHasValue) != 0 ? TakeVarint(at) : 0;
-  if ((head_ & kHasDeadline) != 0) {
+  if (HasRoomForDeadline(has_deadline(), value_bytes)) {
     std::memcpy(&parts.deadline_ms, at, sizeof(parts.deadline_ms));
     at += sizeof(parts.deadline_ms);
   }
@@ -152,7 +159,19 @@ bool FieldTable::SetDeadline(std::string_view name, int64_t deadline_ms) {
   if (!found) return false;
   Field::Parts parts = found.item->Read();
   parts.deadline_ms = deadline_ms;
-  Replace(found, parts);
+  Field& field = *found.item;
+  const bool has_deadline = deadline_ms != Field::kNoDeadline;
+  if (!HasRoomForDeadline(field.has_deadline(), parts.value.size()) ||
+      !HasRoomForDeadline(has_deadline, parts.value.size())) {
+    Replace(found, parts);
+    return true;
+  }
+  LowerBound(deadline_ms);
+  std::memcpy(const_cast<char*>(parts.name.data()) - sizeof(deadline_ms), &deadline_ms,
+              sizeof(deadline_ms));
+  field.head_ = static_cast<uint8_t>((field.head_ & ~Field::kHasDeadline) |
+                                     (has_deadline ? Field::kHasDeadline : 0));
+  table_.SetMark(found.at, has_deadline);
   return true;
 }
 

@@ -25,6 +25,21 @@ TEST(FieldTable, AnEmptyValueIsAValue) {
   EXPECT_EQ(table.DeadlineCount(), 1u);
 }
 
+TEST(FieldTable, ALongValueStaysInPlaceWhenItsTtlChanges) {
+  FieldTable table(1);
+  const std::string value(10000, 'v');
+  table.Set("f", value, Field::kNoDeadline);
+  const char* const place = table.Find("f")->value().data();
+  for (const int64_t deadline_ms : {int64_t{7}, int64_t{5}, Field::kNoDeadline}) {
+    EXPECT_TRUE(table.SetDeadline("f", deadline_ms));
+    EXPECT_EQ(table.Find("f")->deadline_ms(), deadline_ms);
+    EXPECT_EQ(table.ExpiryBoundMs(), deadline_ms);
+    EXPECT_EQ(static_cast<const void*>(table.Find("f")->value().data()), place);
+    table.CheckInvariants();
+  }
+  EXPECT_EQ(table.Find("f")->value(), value);
+}
+
 TEST(FieldTable, RandomMeetsEveryField) {
   FieldTable table(3);
   for (int i = 0; i < 20; ++i) table.Add(std::to_string(i));
