@@ -41,6 +41,14 @@ class PacedReplies {
   ByteBuffer& replies_;
 };
 
+// The sink of a shared wave. It takes every refused command back, because only the client's own
+// service knows whether to reply the error or to send the command elsewhere.
+class TakesAllBack final : public ReplySink {
+ public:
+  bool Drain() override { return true; }
+  bool TakesBack(std::string_view, std::span<const std::string_view>) override { return true; }
+};
+
 // Tells whether the command's reply is pushed like a message, so that CLIENT REPLY does not
 // suppress it.
 bool RepliesByPush(const CommandSpec* spec) {
@@ -210,7 +218,8 @@ bool Dispatcher::MayJoinWave(const PreparedCommand& prepared, const Session& ses
 
 size_t Dispatcher::RunWave(Session& session, ReplyWriter& reply) {
   clock_is_fresh_ = false;
-  const auto [ran, next] = wave_runner_.Run(wave_, session, reply);
+  const Wave::Sender sender{session, reply};
+  const auto [ran, next] = wave_runner_.Run(wave_, {&sender, 1});
   if (next == Wave::Need::kNothing) return ran;
   CommandRef& command = wave_[ran];
   command.is_repeated = false;
@@ -358,6 +367,59 @@ bool Dispatcher::MayQueue(const CommandRef& command, Session& session, ReplyWrit
   BreakTransaction(session);
   runner_.Refuse(&spec, refusal, reply);
   return false;
+}
+
+// ---- a wave that several clients share ----
+
+// No client may wait for another's rate, disk or search indexes.
+[[gnu::flatten]] bool Dispatcher::JoinSharedWave(const RawCommand& command, Session& session,
+                                                 ByteBuffer& replies, ReplySink& sink) {
+  CHECK(sharing_.size() < kSharedCommandsMax);
+  if (session.wrote || !replies.empty()) return false;
+  if (state_.tier != nullptr || state_.meter.HasRates(state_.users)) return false;
+  gate_.set_tentative(true);
+  gate_.set_own_keys_only(session.endpoint.client != nullptr);
+  gate_.Prepare(command, session, &next_);
+  if (!MayJoinWave(next_, session)) return false;
+  if (next_.ref.spec->Has(kWrite) && state_.indexes != nullptr && state_.indexes->active())
+    return false;
+  if (wave_.empty()) {
+    sharing_.reserve(kSharedCommandsMax);  // senders_ refers to its elements
+  } else {
+    wave_.back().NoteNext(next_.ref);
+  }
+  wave_.push_back(next_.ref);
+  sharing_.push_back({ReplyWriter(replies, session.resp), sink, sink.held_replies()});
+  senders_.push_back({session, sharing_.back().reply});
+  return true;
+}
+
+size_t Dispatcher::RunSharedWave() {
+  if (wave_.empty()) return 0;
+  static TakesAllBack sink;
+  ReplyPace* const pace = runner_.BeginPipeline(sink, /*is_shared=*/true);
+  for (SharingClient& client : sharing_) client.reply.out().set_pace(pace);
+  FollowAllocations(state_);
+  auto [ran, next] = wave_runner_.Run(wave_, senders_);
+  if (runner_.taken_back()) --ran;
+  if (runner_.taken_back() || next != Wave::Need::kNothing) {
+    --senders_[ran].session.commands_processed;
+    senders_[ran].session.wrote = false;
+  }
+  for (size_t i = 0; i < wave_.size(); ++i) {
+    SharingClient& client = sharing_[i];
+    client.reply.out().set_pace(nullptr);
+    if (client.held == nullptr && state_.waits_for_commits())
+      client.held = client.sink.held_replies();  // as in HoldsReplies
+    if (i >= ran || client.held == nullptr || !TouchesData(wave_[i])) continue;
+    client.held->BeginAt(0);
+    client.held->Hold(wave_[i]);
+  }
+  AwaitIndexes(senders_[0].session);
+  wave_.clear();
+  sharing_.clear();
+  senders_.clear();
+  return ran;
 }
 
 // ---- synchronous replication ----

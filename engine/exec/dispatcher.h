@@ -3,6 +3,7 @@
 //
 // Each command passes the CommandGate first. Consecutive commands that need one partition each and
 // cannot park form a wave (wave.h). Any other command ends the wave and runs alone (solo_runner.h).
+// Clients that have sent one such command each can share a wave.
 //
 //   W1  Commands run in order and reply in order, once each. Their effects reach the replicas and
 //       the AOF in that order.
@@ -48,11 +49,30 @@ class Dispatcher final : public CommandService {
   size_t RunSome(std::span<const RawCommand> commands, Session& session, ReplyWriter& reply,
                  ReplySink& sink, Until until);
 
+  // ---- a wave that several clients share; its dispatcher serves no pipeline ----
+  static constexpr size_t kSharedCommandsMax = WaveLocks::kMax;
+  bool EnterSharedWave(Session&) override { return true; }
+  // Adds the client's command to the shared wave. Returns false, and leaves no trace, if the command
+  // must go through the client's own service. The fiber must not park before
+  // RunSharedWave (W3).
+  bool JoinSharedWave(const RawCommand& command, Session& session, ByteBuffer& replies,
+                      ReplySink& sink);
+  // Returns how many of the commands have run and replied, in the order in which they joined. The
+  // others have had no effect. The wave ends at a command that would wait, be refused or make a long
+  // reply. Parks only while a command makes room for its data.
+  size_t RunSharedWave();
+
   // Returns how many commands have ended in an error. Blocked commands that another client served
   // are not counted.
   uint64_t errors() const { return runner_.errors(); }
 
  private:
+  struct SharingClient {
+    ReplyWriter reply;
+    ReplySink& sink;
+    HeldReplies* held;  // null: its reply waits for no commit
+  };
+
   // Returns the pace for the client's reply buffer.
   ReplyPace* BeginPipeline(ReplySink& sink);
   void YieldTurn();  // W4
@@ -104,6 +124,8 @@ class Dispatcher final : public CommandService {
   Wave wave_runner_{state_, runner_, copies_, wave_locks_};
   CommandGate gate_{state_};
   SoloRunner solo_{state_, runner_, gate_};
+  std::vector<SharingClient> sharing_;  // by command of the shared wave, as is senders_
+  std::vector<Wave::Sender> senders_;
   ReplySink* sink_ = nullptr;           // of the running pipeline
   HeldReplies* held_ = nullptr;         // null: its replies wait for no commit
   std::span<const RawCommand> behind_;  // the commands behind the one that runs alone

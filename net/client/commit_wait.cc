@@ -1,5 +1,10 @@
 #include "net/client/commit_wait.h"
 
+#include <algorithm>
+#include <utility>
+
+#include "absl/container/inlined_vector.h"
+#include "engine/base/check.h"
 #include "engine/config/options.h"
 #include "engine/exec/wait/wait.h"
 
@@ -16,6 +21,24 @@ HeldReplies* CommitWait::held_replies(const ExecutorState& state) {
   return &held_->replies;
 }
 
+void CommitWait::AwaitTogether(std::span<CommitWait* const> waits) {
+  absl::InlinedVector<uint16_t, 64> slots;
+  CommitGate::Request request{.generation = UINT64_MAX, .is_trial = true};
+  for (const CommitWait* const wait : waits) {
+    CHECK(wait->HoldsReplies());
+    const HeldReplies& held = wait->held_->replies;
+    slots.insert(slots.end(), held.slots().begin(), held.slots().end());
+    request.whole_keyspace |= held.whole_keyspace();
+    request.generation = std::min(request.generation, wait->held_->generation);
+  }
+  request.slots = slots;
+  const bool committed = waits[0]->gate_.Await(request) == CommitGate::Outcome::kCommitted;
+  for (CommitWait* const wait : waits) {
+    if (committed) wait->held_->replies.Clear();
+    wait->held_->follows_trial = !committed;
+  }
+}
+
 bool CommitWait::AwaitHeld(Session& session, ByteBuffer& replies) {
   HeldReplies& held = held_->replies;
   bool committed = true;
@@ -23,7 +46,8 @@ bool CommitWait::AwaitHeld(Session& session, ByteBuffer& replies) {
     const CommitGate::Request request{.slots = held.slots(),
                                       .whole_keyspace = held.whole_keyspace(),
                                       .generation = held_->generation,
-                                      .client = &session};
+                                      .client = &session,
+                                      .follows_trial = std::exchange(held_->follows_trial, false)};
     Wait("commit", session,
          [&] { committed = gate_.Await(request) == CommitGate::Outcome::kCommitted; });
     if (!committed) held.Refuse(replies);

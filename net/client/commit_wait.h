@@ -6,6 +6,7 @@
 
 #include <cstdint>
 #include <memory>
+#include <span>
 
 #include "engine/exec/admit/command_service.h"
 #include "engine/exec/admit/held_replies.h"
@@ -30,13 +31,17 @@ class CommitWait {
   bool Await(Session& session, ByteBuffer& replies) {
     return held_ == nullptr || AwaitHeld(session, replies);
   }
+  // Waits for the commits of several clients of one thread at once, for a short time. Await must
+  // still follow for each, and does not wait if this has succeeded. Requires that all hold replies.
+  static void AwaitTogether(std::span<CommitWait* const> waits);
   // Forgets the held state. Must be called before the client moves to another thread.
   void Reset() { held_.reset(); }
 
  private:
   struct Held {
     HeldReplies replies;
-    uint64_t generation = 0;  // the CommitGate's generation before the first held reply
+    uint64_t generation = 0;     // the CommitGate's generation before the first held reply
+    bool follows_trial = false;  // AwaitTogether has ended without the commit
   };
 
   bool AwaitHeld(Session& session, ByteBuffer& replies);

@@ -29,6 +29,7 @@
 
 #include "engine/env/env.h"
 #include "engine/env/quiet_stream.h"
+#include "engine/exec/dispatcher.h"
 #include "engine/node/node.h"
 #include "engine/session/client_login.h"
 #include "net/client/buffer_limiter.h"
@@ -102,16 +103,30 @@ class Connection final : public LoginHandle, private ReplySink {
   void set_place(Place place) { place_ = place; }
   Place place() const { return place_; }
 
-  // ---- for a RequestBatch; ReadRequest, RunRequest and Run follow in this order, and may park ----
+  // ---- for a RequestBatch, which calls ReadRequest, runs the request in either way, and calls Run ----
   // Requires that the connection has asked for a fiber.
-  bool MayJoinBatch() const;
-  // Reads once and parses. Returns the arguments of the first command, or none. They are valid until
-  // the fiber parks.
-  std::span<const std::string_view> ReadRequest();
-  // Runs the parsed commands. Returns false if Run must follow at once.
-  bool RunRequest();
-  // Reports that Node::AwaitAnswerableInBatch has been called since RunRequest, and has returned.
+  bool MayJoinBatch() const {
+    return lifecycle_.LacksFiberBecause(NoFiberReason::kIdle) && SuitsBatches() &&
+           !client_.closing && !session().close_after_reply && reader_.buffered().empty() &&
+           !session().transaction.open;
+  }
+  // Reads once and parses. Other fibers may run meanwhile.
+  void ReadRequest(Instant now);
+  // Runs the parsed commands. Parks.
+  void RunRequest();
+  // Adds the request to the dispatcher's shared wave, if it is one simple command. LeaveWave must
+  // follow if this returns true. Neither parks.
+  bool JoinWave(Dispatcher& dispatcher);
+  void LeaveWave(bool has_run);
+  // Tells whether Run may be delayed while other requests run, once this request has run.
+  bool MayReplyLater() const {
+    return !client_.closing && !IsSuspendedOrDeferred() && !WantsHandover() &&
+           client_.area->replies.whole_bytes() <= kBatchedBytesMax;
+  }
+  // Reports that Node::AwaitAnswerableInBatch has been called since the request ran, and has returned.
   void NoteAnswerable() { is_answerable_ = true; }
+  CommitWait& commit_wait() { return commit_; }
+  Connection* next_in_batch = nullptr;
 
   // ---- for a ListenerMover; neither parks ----
   // Begins the move, after which the thread `to` must call EndMove. Returns false, after
@@ -231,9 +246,11 @@ class Connection final : public LoginHandle, private ReplySink {
   bool ServeRest(WorkArea& area, bool alive);
   WorkArea& TakeArea();
   // Tells whether the client's requests are of the kind that batches serve.
-  bool SuitsBatches() const;
+  bool SuitsBatches() const {
+    return suits_batches_ && CanGiveUpFiber() && !session().endpoint.forwarded;
+  }
   // Reads once, and sets area.read_was_full. Also returns false if the request is deferred.
-  bool ReadOnce(WorkArea& area);
+  bool ReadOnce(WorkArea& area, Instant now);
   // Parks until the memory budget has room for the request. Replies an error to a request that can
   // never fit.
   bool ReserveInput(WorkArea& area);
@@ -246,6 +263,9 @@ class Connection final : public LoginHandle, private ReplySink {
   // Runs the commands that ReadAhead has read.
   bool ProcessAhead(WorkArea& area);
   bool RunBatch(WorkArea& area);
+  // The steps before and after commands run.
+  void BeginCommands(WorkArea& area);
+  bool EndCommands(WorkArea& area);
   // Waits for the end of the suspended command, and sends its reply.
   bool ResumeSuspended(WorkArea& area);
   // Returns true if the replies may stay in the area until after the next read.
@@ -329,7 +349,7 @@ class Connection final : public LoginHandle, private ReplySink {
   env::FiberId parked_fiber_;  // meaningful only in Phase::kCommandParked
   ConnectionLifecycle lifecycle_;
   bool has_keepalive_ = false;  // the first Tick sets TCP keepalive, which short connections skip
-  bool was_long_ = false;       // the last request and its reply exceeded kBatchedBytesMax
+  bool suits_batches_ = true;   // as the last request suggests
   bool is_answerable_ = false;  // the writes of the unsent replies need no wait for the AOF
 };
 

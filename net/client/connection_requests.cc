@@ -57,80 +57,86 @@ bool Connection::ServeRest(WorkArea& area, bool alive) {
       ReleaseSlot();
       slot_ends_at = session().net_input_bytes + kBytesPerSlot;
     }
-    const bool has_read = ReadOnce(area);
+    const bool has_read = ReadOnce(area, client_.Now());
     if (!has_read && !client_.closing && !area.replies.empty()) Drain();  // delayed replies
     alive = (has_read ? Process(area, area.read_was_full) : IsDeferred()) && ProcessAhead(area);
     if (alive && area.read_was_full && !IsDeferred()) state().env.executor().Yield();
   }
   owner_->gate().EndService();
   ReleaseSlot();
-  was_long_ = session().net_input_bytes + session().net_output_bytes - area.traffic_before >
-              kBatchedBytesMax;
+  const uint64_t bytes =
+      session().net_input_bytes + session().net_output_bytes - area.traffic_before;
+  suits_batches_ = bytes <= kBatchedBytesMax && session().replica == nullptr &&
+                   area.service->SuitsBatches(session());
   std::unique_ptr<WorkArea> used = std::move(client_.area);
   reader_.TakeFromArea(*used);
-  FlushPushes();
+  if (!sender_.pushes().empty()) FlushPushes();
   pool_->Give(std::move(used), KeepsWorkAreas(state()));
   limiter_.CountMemory();
   client_.node.clients().registry(state().index).NoteRelease(*this);
   return alive;
 }
 
-// A request of an endpoint's client, or one that waits for a commit, usually parks. It then needs a
-// fiber of its own anyway.
-bool Connection::SuitsBatches() const {
-  return !was_long_ && CanGiveUpFiber() && client_.extension == nullptr &&
-         !session().endpoint.forwarded && session().replica == nullptr &&
-         !state().waits_for_commits() && !AsksForCommits();
-}
-
-bool Connection::MayJoinBatch() const {
-  return lifecycle_.LacksFiberBecause(NoFiberReason::kIdle) && SuitsBatches() && !client_.closing &&
-         !session().close_after_reply && reader_.buffered().empty() && !session().transaction.open;
-}
-
-std::span<const std::string_view> Connection::ReadRequest() {
+void Connection::ReadRequest(Instant now) {
   lifecycle_.TakeFiber();
   NoteChange();
   WorkArea& area = TakeArea();
-  if (!ReadOnce(area)) {
-    CHECK(!IsDeferred());  // only a request that has begun passes the gate before it is read
-    client_.closing = true;
-    return {};
-  }
-  reader_.Parse(area);
-  if (area.batch.commands.empty()) return {};
-  return std::span(area.batch.words).first(area.batch.commands[0].word_count);
+  if (ReadOnce(area, now)) return reader_.Parse(area);
+  CHECK(!IsDeferred());  // only a request that has begun passes the gate before it is read
+  client_.closing = true;
 }
 
-bool Connection::RunRequest() {
+void Connection::RunRequest() {
+  if (!client_.closing) RunParsed(*client_.area);  // which fails only by closing the client
+}
+
+// A listener stays out, because the commands before its own may push messages that must precede its
+// reply.
+bool Connection::JoinWave(Dispatcher& dispatcher) {
   WorkArea& area = *client_.area;
-  if (client_.closing || !RunParsed(area)) return false;
-  return !IsSuspendedOrDeferred() && !WantsHandover() &&
-         area.replies.whole_bytes() <= kBatchedBytesMax;
+  if (area.batch.commands.size() != 1 || area.batch_bytes != area.input.size()) return false;
+  if (client_.closing || session().close_after_reply || IsGated()) return false;
+  if (session().IsListener() || !sender_.pushes().empty()) return false;
+  if (!area.service->EnterSharedWave(session())) return false;
+  BeginCommands(area);
+  const ParsedCommand& parsed = area.batch.commands[0];
+  const RawCommand command{area.batch.words.data(), parsed.word_count, parsed.request_bytes};
+  if (dispatcher.JoinSharedWave(command, session(), area.replies, *this)) return true;
+  area.service->LeaveSharedWave(session(), /*has_run=*/false);
+  return false;
+}
+
+void Connection::LeaveWave(bool has_run) {
+  WorkArea& area = *client_.area;
+  area.service->LeaveSharedWave(session(), has_run);
+  if (!has_run) return;
+  area.input.Clear();
+  EndCommands(area);
 }
 
 bool Connection::ServeAfterBatch() {
   WorkArea& area = *client_.area;
-  const bool alive = !client_.closing && SendReplies(area.read_was_full) && ProcessAhead(area);
+  const bool alive = !client_.closing && SendReplies(area.read_was_full) &&
+                     (reader_.buffered().empty() || ProcessAhead(area));
   if (alive && area.read_was_full && !IsDeferred()) state().env.executor().Yield();
   return ServeRest(area, alive);
 }
 
-bool Connection::ReadOnce(WorkArea& area) {
+bool Connection::ReadOnce(WorkArea& area, Instant now) {
   const bool has_begun = !area.input.empty() || session().transaction.open;
   if (has_begun && IsGated() &&
       !Admit(RequestClass::OfStart(area.input.view(), session(), state())))
     return false;
   if (has_begun && state().budget.on() && !ReserveInput(area)) return false;
   const uint64_t reserved_bytes = limiter_.reserved_input_bytes();
-  const bool fills_arg = reader_.PlaceLongArg(area, reserved_bytes);
+  const bool fills_arg = has_begun && reader_.PlaceLongArg(area, reserved_bytes);
   const bool may_be_deferred = !fills_arg && IsGated() && !ticket_.held();
   const std::span<char> room = reader_.RoomToRead(area, reserved_bytes, may_be_deferred);
   const env::IoResult result = client_.stream->Read(room, Instant::Past());
   area.read_was_full = result.ok() && result.bytes == room.size();
   if (result.code == env::IoCode::kDeadline) return true;
   if (!result.ok()) return false;
-  reader_.Commit(area, result.bytes);
+  reader_.Commit(area, result.bytes, now);
   if (reader_.HasLongInput(area) || session().transaction.open) limiter_.CountMemory();
   return !client_.closing && reader_.WithinQueryLimit(area);
 }
@@ -191,26 +197,34 @@ bool Connection::ProcessAhead(WorkArea& area) {
   return true;
 }
 
-bool Connection::RunBatch(WorkArea& area) {
+void Connection::BeginCommands(WorkArea& area) {
   is_answerable_ = false;
   limiter_.EndRequest();
   sender_.NoteLogin();
+  sender_.LimitReplies(area);
+}
+
+bool Connection::EndCommands(WorkArea& area) {
+  reader_.ReleasePlacedArgs();
+  limiter_.EndRequest();  // ends the reservation of a transaction after EXEC
+  if (area.replies.exceeded()) limiter_.CloseOverLimit();
+  return !client_.closing;
+}
+
+bool Connection::RunBatch(WorkArea& area) {
   reader_.ListCommands(area);
   // Pushed messages precede the replies. A client that gets the reply to PING has therefore
   // received every invalidation that was pending when it asked.
   if (HeldReplies* held = held_replies(); held != nullptr) held->Keep(sender_.pushes().view());
   sender_.TakePushes(area.replies);
-  sender_.LimitReplies(area);
+  BeginCommands(area);
   ReplyWriter reply(area.replies, session().resp);
   if (__builtin_expect(state().meter.HasRates(state().users), 0)) {
     RunAtRate(state(), *area.service, area.commands, session(), reply, *this);
   } else {
     area.service->Run(area.commands, session(), reply, *this);
   }
-  reader_.ReleasePlacedArgs();
-  limiter_.EndRequest();  // ends the reservation of a transaction after EXEC
-  if (area.replies.exceeded()) limiter_.CloseOverLimit();
-  return !client_.closing;
+  return EndCommands(area);
 }
 
 bool Connection::HasInputBehind(std::span<const RawCommand> ran) {

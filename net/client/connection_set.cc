@@ -112,9 +112,10 @@ void ConnectionSet::ServeBatch() {
       continue;
     }
     if (batch_.size() > 1) CallWorkers(1);  // S1
-    if (Connection* const connection = batch_.Step()) Run(*connection);
+    Connection* const connection = batch_.Step();
+    if (batch_.size() == 0) batch_.BeginTurn();  // the last connection may keep this fiber
+    if (connection != nullptr) Run(*connection);
   }
-  batch_.BeginTurn();
 }
 
 // ---- timers ----

@@ -53,12 +53,6 @@ void ReplySender::SendShared(const std::shared_ptr<const ByteBuffer>& bytes) {
   Send(message);
 }
 
-void ReplySender::TakePushes(ByteBuffer& replies) {
-  if (pushes_.empty()) return;
-  replies.Append(pushes_.view());
-  pushes_.Clear();
-}
-
 void ReplySender::LimitReplies(WorkArea& area) {
   const auto client_class = static_cast<config::ClientClass>(session().client_class);
   const size_t allowed = std::min<size_t>(OutputLimiter::BytesMax(state().options(), client_class),

@@ -33,7 +33,11 @@ class ReplySender {
   // Sends a message that many subscribers share, without copying it. Otherwise like Send.
   void SendShared(const std::shared_ptr<const ByteBuffer>& bytes);
   // Moves the pushed messages to the end of `replies`.
-  void TakePushes(ByteBuffer& replies);
+  void TakePushes(ByteBuffer& replies) {
+    if (pushes_.empty()) return;
+    replies.Append(pushes_.view());
+    pushes_.Clear();
+  }
 
   // Sets the maximum size of the replies in the area, from the client's output limit and the memory
   // budget.

@@ -2,13 +2,15 @@
 // RequestBatch: orders the work for the connections of one thread that have asked for a fiber.
 //
 // Short requests of several clients are served in phases, so that the code of each phase stays in
-// the processor's caches and the cache misses of the keys overlap:
+// the processor's caches. Requests of one simple command run as one wave, which takes the locks,
+// prefetches the keys and writes to the journal once for all of them.
 //
-//   ready -- read, parse --> parsed -- prefetch, run --> answered -- send the reply
-//     |                                     |               ^
-//     |                                     +--> unlogged --+  one wait for the AOF and replicas
-//     +--> any other connection is served by itself
+//   ready -- read --> parsed -- run in the wave, or alone --> answered -- send the reply
+//                                   |                           ^    ^
+//                                   +--> unlogged --------------+    |   one wait for the AOF
+//                                            +--> uncommitted -------+   one wait for the commit
 //
+// A connection whose requests do not suit batches leaves `parsed` unread, and is served by itself.
 // Every call of Step does one piece of that work, and may park in it. Another fiber then goes on
 // with the rest (connection_set.h).
 //
@@ -20,10 +22,10 @@
 // Used only on its own thread.
 
 #include <cstddef>
-#include <deque>
-#include <vector>
+#include <memory>
 
-#include "engine/exec/run/key_prefetcher.h"
+#include "absl/container/inlined_vector.h"
+#include "engine/exec/dispatcher.h"
 #include "engine/node/node.h"
 #include "net/client/connection.h"
 
@@ -33,14 +35,12 @@ class RequestBatch {
  public:
   // The arguments must outlive this object.
   RequestBatch(Node& node, ExecutorState& state, RequestGate& gate)
-      : node_(node), state_(state), gate_(gate), keys_(state) {}
+      : node_(node), state_(state), gate_(gate) {}
 
   // Adds a connection that has no fiber and has asked for one. Never parks.
-  void Add(Connection& connection) { ready_.push_back(&connection); }
+  void Add(Connection& connection) { Push(ready_, connection); }
   // Returns the number of connections that wait for a step.
-  size_t size() const {
-    return ready_.size() + parsed_.size() + answered_.size() + unlogged_.size();
-  }
+  size_t size() const { return size_; }
 
   // Does the next piece of work. Returns a connection whose Run the caller must call next, or null.
   // Requires size() > 0. May park.
@@ -53,27 +53,52 @@ class RequestBatch {
   void BeginTurn();
 
  private:
-  bool MayRead();
-  Connection* Read();
-  Connection* RunNext();
+  // A first-in, first-out list of connections, linked through Connection::next_in_batch.
+  struct Queue {
+    bool empty() const { return first == nullptr; }
+    Connection* first = nullptr;
+    Connection* last = nullptr;
+  };
+  using Connections = absl::InlinedVector<Connection*, Dispatcher::kSharedCommandsMax>;
+
+  void Push(Queue& queue, Connection& connection) {
+    connection.next_in_batch = nullptr;
+    (queue.empty() ? queue.first : queue.last->next_in_batch) = &connection;
+    queue.last = &connection;
+    ++size_;
+  }
+  Connection& Pop(Queue& queue);
+  Connections PopAll(Queue& queue);
+
+  // Moves the first connections from ready_ to parsed_.
+  void Read();
+  void RunWave();
+  Connection* RunAlone();
+  // Queues a connection whose request has run.
+  void AwaitReply(Connection& connection);
   // Parks until the AOF and the replicas' sockets have the writes of the unlogged connections.
   void AwaitWrites();
-  // Counts a connection for the length of the turn.
-  void CountServed();
+  // Parks until the writes of the uncommitted connections are committed, for a short time.
+  void AwaitCommits();
+  // Counts connections for the length of the turn.
+  void CountServed(size_t count);
 
   Node& node_;
   ExecutorState& state_;
   RequestGate& gate_;
-  KeyPrefetcher keys_;
-  std::deque<Connection*> ready_;
-  std::deque<Connection*> parsed_;
-  std::deque<Connection*> answered_;
-  std::vector<Connection*> unlogged_;
-  bool is_filling_ = false;  // none of parsed_'s batch has run yet
+  // Null before the first wave and during a wave. The wave's fiber then owns the dispatcher, because
+  // it may unwind after this object has been destroyed.
+  std::unique_ptr<Dispatcher> dispatcher_;
+  Queue ready_;
+  Queue parsed_;
+  Queue unlogged_;
+  Queue uncommitted_;
+  Queue answered_;
+  size_t size_ = 0;
   bool replies_first_ = false;
   bool is_overdue_ = false;
   size_t served_ = 0;                        // connections, in this turn
-  Instant turn_ends_at_ = Instant::Never();  // Never until several connections wait
+  Instant turn_ends_at_ = Instant::Never();  // Never until a connection is read
 };
 
 }  // namespace norn::net

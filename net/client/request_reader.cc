@@ -42,15 +42,6 @@ constexpr size_t kShownBytes = 64;
 // would reset the connection before the client has read the error.
 constexpr Duration kDiscardMax = Duration::Seconds(5);
 
-// Moves an incomplete command to an empty buffer. A short command is copied, so that the work area
-// keeps its memory.
-void MoveInput(ByteBuffer& from, ByteBuffer& to) {
-  if (from.empty()) return from.Clear();
-  if (from.size() > kReadBytes) return to.Swap(from);
-  to.Append(from.view());
-  from.Clear();
-}
-
 bool HasLongArg(const CommandBatch& batch, const ParsedCommand& command) {
   if (command.request_bytes < kPlacedBytesMin.value()) return false;
   return std::ranges::any_of(
@@ -83,7 +74,11 @@ void ShrinkToFit(ByteBuffer& buffer) {
 
 // ---- the reader's own buffer ----
 
-void RequestReader::MoveToArea(WorkArea& area) { MoveInput(input_, area.input); }
+void RequestReader::MoveInput(ByteBuffer& from, ByteBuffer& to) {
+  if (from.size() > kReadBytes) return to.Swap(from);
+  to.Append(from.view());
+  from.Clear();
+}
 
 void RequestReader::AppendToArea(WorkArea& area) {
   if (placed_ != nullptr) {
@@ -94,12 +89,7 @@ void RequestReader::AppendToArea(WorkArea& area) {
   input_.Clear();
 }
 
-void RequestReader::TakeFromArea(WorkArea& area) {
-  if (input_.capacity() > 0) input_.Release();
-  MoveInput(area.input, input_);
-}
-
-void RequestReader::Shrink() {
+void RequestReader::ShrinkBuffers() {
   if (!HasPlacedArgs()) placed_.reset();
   if (input_.capacity() > 0 && input_.capacity() >= 2 * input_.size()) ShrinkToFit(input_);
 }
@@ -118,7 +108,7 @@ env::IoCode RequestReader::ReadAhead() {
     }
     if (!result.ok()) return result.code;
     input_.Commit(result.bytes);
-    CountInput(result.bytes);
+    CountInput(result.bytes, client_.Now());
   }
   return env::IoCode::kOk;
 }
@@ -130,15 +120,15 @@ env::IoResult RequestReader::ReadWhileDeferred() {
       client_.stream->Read({bytes.data(), bytes.size() - input_.size()}, Instant::Past());
   if (!result.ok()) return result;
   input_.Append(std::string_view(bytes.data(), result.bytes));
-  CountInput(result.bytes);
+  CountInput(result.bytes, client_.Now());
   return result;
 }
 
-void RequestReader::CountInput(size_t bytes) {
+void RequestReader::CountInput(size_t bytes, Instant now) {
   session().net_input_bytes += bytes;
   state().stats.net_input_bytes += bytes;
   ++state().stats.reads_processed;
-  session().last_interaction = client_.Now();
+  session().last_interaction = now;
 }
 
 // ---- a read into the area ----
@@ -185,13 +175,13 @@ std::span<char> RequestReader::RoomToRead(WorkArea& area, uint64_t reserved_byte
   return {area.input.Reserve(wanted), wanted};
 }
 
-void RequestReader::Commit(WorkArea& area, size_t bytes) {
+void RequestReader::Commit(WorkArea& area, size_t bytes, Instant now) {
   if (FillsPlacedArg()) {
     placed_->Commit(bytes, area.input);
   } else {
     area.input.Commit(bytes);
   }
-  CountInput(bytes);
+  CountInput(bytes, now);
 }
 
 bool RequestReader::WithinQueryLimit(const WorkArea& area) {

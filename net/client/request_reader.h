@@ -29,11 +29,18 @@ class RequestReader {
   // ---- the reader's own buffer ----
   std::string_view buffered() const { return input_.view(); }
   // Moves the buffered input to the area. Requires that the area has no input.
-  void MoveToArea(WorkArea& area);
+  void MoveToArea(WorkArea& area) {
+    if (!input_.empty()) MoveInput(input_, area.input);
+  }
   void AppendToArea(WorkArea& area);
-  void TakeFromArea(WorkArea& area);
+  void TakeFromArea(WorkArea& area) {
+    if (input_.capacity() > 0) input_.Release();
+    if (!area.input.empty()) MoveInput(area.input, input_);
+  }
   // Frees the unused memory of the buffer.
-  void Shrink();
+  void Shrink() {
+    if (placed_ != nullptr || input_.capacity() > 0) ShrinkBuffers();
+  }
   // Reads the available input into the buffer. Returns kDeadline if the socket is empty then, kOk
   // if the buffer has reached its limit or the client is closing, and otherwise the error of the
   // read.
@@ -52,7 +59,7 @@ class RequestReader {
   // gate yet, and the read is kept short.
   std::span<char> RoomToRead(WorkArea& area, uint64_t reserved_bytes, bool may_be_deferred);
   // Records that a read has filled the first `bytes` of the memory from RoomToRead.
-  void Commit(WorkArea& area, size_t bytes);
+  void Commit(WorkArea& area, size_t bytes, Instant now);
   // Checks client-query-buffer-limit. Returns false, after logging the reason, if the client must
   // be closed.
   bool WithinQueryLimit(const WorkArea& area);
@@ -113,7 +120,11 @@ class RequestReader {
   Session& session() const { return client_.session; }
   bool ShouldPlaceArg(const ByteBuffer& input, uint64_t reserved_bytes) const;
   bool FillsPlacedArg() const { return placed_ != nullptr && placed_->is_filling(); }
-  void CountInput(size_t bytes);
+  void CountInput(size_t bytes, Instant now);
+  // Moves an incomplete command to an empty buffer. A short command is copied, so that the work area
+  // keeps its memory.
+  static void MoveInput(ByteBuffer& from, ByteBuffer& to);
+  void ShrinkBuffers();
 
   ClientContext& client_;
   RespParser parser_;

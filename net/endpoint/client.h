@@ -70,6 +70,16 @@ class Client final : public ClientExtension, private StreamOwner, private Blocke
 
   // Tells whether its login may still be pending (ClientLogin), which is true once.
   bool TakeIsNew() { return std::exchange(is_new_, false); }
+  bool is_new() const { return is_new_; }
+
+  // Tells whether plain commands on this node's keys may run as on the normal port.
+  bool MayRunOwnKeys() const {
+    return !reads_at_replicas() && halt_.empty() && hub().state().routes.self != cluster::kNoRoute;
+  }
+  // Must follow such commands.
+  void NoteOwnWrites() {
+    if (session_.wrote || session_.wrote_before) NoteWrite(hub().map().self(), hub().own_life());
+  }
 
   std::optional<Watch>& watch() { return watch_; }
   // Forgets the watch, and ends it at another node.
@@ -80,6 +90,7 @@ class Client final : public ClientExtension, private StreamOwner, private Blocke
   // For Hook::AfterWrites.
   std::vector<NodeId>& written_while_caching() { return written_while_caching_; }
 
+  bool has_streams() const { return !streams_.empty(); }
   // Opens it if there is none. It stays valid until the fiber parks.
   Stream& StreamTo(const NodeId& node);
   // Returns null if there is none, or it is spent.

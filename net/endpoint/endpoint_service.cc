@@ -50,6 +50,25 @@ void EndpointService::Run(std::span<const RawCommand> commands, Session& session
   if (!pipeline_.client().halt().empty()) pipeline_.client().EndHaltIfAnswered(commands);
 }
 
+// A forwarded command parks, and then needs a fiber of its own anyway.
+bool EndpointService::SuitsBatches(const Session& session) const {
+  return !Client::Of(session)->has_streams();
+}
+
+bool EndpointService::EnterSharedWave(Session& session) {
+  Client& client = *Client::Of(session);
+  if (hub_.stopping() || client.is_new() || !client.MayRunOwnKeys()) return false;
+  if (!hub_.node().shared_config()->IsCurrent()) return false;
+  client.set_running(true);
+  return true;
+}
+
+void EndpointService::LeaveSharedWave(Session& session, bool has_run) {
+  Client& client = *Client::Of(session);
+  client.set_running(false);
+  if (has_run) client.NoteOwnWrites();
+}
+
 void EndpointService::RunCommands(ReplyWriter& reply) {
   Session& session = pipeline_.session();
   ReplySink& sink = pipeline_.sink();

@@ -24,6 +24,9 @@ class EndpointService final : public CommandService {
   // Requires a session that has a Client.
   void Run(std::span<const RawCommand> commands, Session& session, ReplyWriter& reply,
            ReplySink& sink) override;
+  bool SuitsBatches(const Session& session) const override;
+  bool EnterSharedWave(Session& session) override;
+  void LeaveSharedWave(Session& session, bool has_run) override;
 
  private:
   void RunCommands(ReplyWriter& reply);

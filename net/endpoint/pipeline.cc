@@ -56,13 +56,7 @@ void Pipeline::EndStep() {
 }
 
 const CommandSpec* Pipeline::Resolve(std::span<const std::string_view> args) {
-  if (const CommandSpec* const known = names_.Find(args[0])) return known;
-  const Resolved resolved = state_.names.Resolve(args);
-  if (resolved.spec == nullptr || resolved.unknown_subcommand) return nullptr;
-  if (resolved.spec->parent == nullptr && resolved.spec->subcommands.empty()) {
-    names_.Remember(args[0], resolved.spec);
-  }
-  return resolved.spec;
+  return state_.names.Find(args, names_);
 }
 
 bool Pipeline::PassesOwnGates(const CommandSpec& spec, const RawCommand& command) const {
@@ -89,8 +83,7 @@ bool Pipeline::TakeNextAlike() {
 
 // The dispatcher would log what it refuses to a user, and that command comes to it again.
 bool Pipeline::BeginsWithOwnKey() {
-  if (!session_->unrestricted || client_->reads_at_replicas()) return false;
-  if (state_.routes.self == cluster::kNoRoute || !client_->halt().empty()) return false;
+  if (!session_->unrestricted || !client_->MayRunOwnKeys()) return false;
   const RawCommand& command = commands_[at_];
   const CommandSpec* const spec = names_.Find(command.words[0]);
   if (spec == nullptr || !spec->simple_keys || spec->first_key <= 0) return false;
@@ -100,8 +93,7 @@ bool Pipeline::BeginsWithOwnKey() {
 
 void Pipeline::RunOwnKeys() {
   at_ += local_.RunOwnKeys(commands_.subspan(at_));
-  if (session_->wrote || session_->wrote_before)
-    client_->NoteWrite(hub_.map().self(), hub_.own_life());
+  client_->NoteOwnWrites();
 }
 
 void Pipeline::RunHere() {

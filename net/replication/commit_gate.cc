@@ -60,6 +60,7 @@ CommitGate::Outcome CommitGate::Await(const Request& request) {
   }
   ticket.parks = true;
   if (!ticket.decided && request.client != nullptr) AwaitForClient(ticket, *request.client);
+  if (!ticket.decided && request.is_trial) AwaitTrial(ticket);
   while (!ticket.decided) executor.Park(Instant::Never());
   return ticket.outcome;
 }
@@ -76,8 +77,20 @@ void CommitGate::AwaitForClient(Ticket& ticket, Session& client) {
   const bool stays = WaitWatched(client, [&] {
     while (!ticket.decided && !client.close_after_reply) executor.Park(Instant::Never());
   });
-  if (stays || ticket.decided) return;
-  OnExecutor(executor, 0, [&] {
+  if (!stays && !ticket.decided) Withdraw(ticket);
+}
+
+// No client is watched during a trial, so it must be short.
+void CommitGate::AwaitTrial(Ticket& ticket) {
+  constexpr Duration kTrialMax = Duration::Millis(50);
+  const Instant until = env_.clock().Now() + kTrialMax;
+  while (!ticket.decided && env_.executor().Park(until) == env::ParkResult::kWoken) {
+  }
+  if (!ticket.decided) Withdraw(ticket);
+}
+
+void CommitGate::Withdraw(Ticket& ticket) {
+  OnExecutor(env_.executor(), 0, [&] {
     DecideIf(Outcome::kUnconfirmed, [&](const Ticket& other) { return &other == &ticket; });
   });
 }
@@ -95,7 +108,8 @@ void CommitGate::NoteBatch(uint64_t batch) {
 }
 
 void CommitGate::Judge(Ticket& ticket) {
-  if (mode_ == Mode::kPasses) return Decide(ticket, Outcome::kCommitted);
+  if (mode_ == Mode::kPasses && !ticket.request.follows_trial)
+    return Decide(ticket, Outcome::kCommitted);
   if (ticket.request.generation < first_valid_generation_) return Decide(ticket, Outcome::kLost);
   ticket.needed = ticket.request.whole_keyspace ? latest_ : all_end_;
   if (latest_ > committed_) {
@@ -111,7 +125,7 @@ void CommitGate::Judge(Ticket& ticket) {
 }
 
 void CommitGate::Decide(Ticket& ticket, Outcome outcome) {
-  failed_ += outcome == Outcome::kCommitted ? 0 : 1;
+  failed_ += outcome == Outcome::kCommitted || ticket.request.is_trial ? 0 : 1;
   ticket.outcome = outcome;
   ticket.run = [](env::Task* task) {
     auto* back = static_cast<Ticket*>(task);

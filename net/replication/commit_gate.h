@@ -41,6 +41,10 @@ class CommitGate {
     uint64_t generation = 0;  // as it was before the commands ran
     Session* client =
         nullptr;  // whose replies wait: if it leaves, the request ends as kUnconfirmed
+    // A trial stands for the requests of several clients. It ends as kUnconfirmed after a short time,
+    // which counts as no failure: each client then makes its own request.
+    bool is_trial = false;
+    bool follows_trial = false;  // so it was promised a commit, whatever the mode is now
   };
   enum class Mode : uint8_t {
     kHolds,
@@ -86,6 +90,9 @@ class CommitGate {
   };
 
   void AwaitForClient(Ticket& ticket, Session& client);
+  void AwaitTrial(Ticket& ticket);
+  // Decides the ticket as kUnconfirmed, unless it is decided already. Parks.
+  void Withdraw(Ticket& ticket);
   void NoteBatch(uint64_t batch);
   void Judge(Ticket& ticket);
   void Decide(Ticket& ticket, Outcome outcome);

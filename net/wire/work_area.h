@@ -43,8 +43,8 @@ class WorkAreaPool {
       : make_service_(std::move(make_service)), kept_areas_(kept_areas) {}
 
   std::unique_ptr<WorkArea> Take() {
-    if (free_.empty()) free_.push_back(std::make_unique<WorkArea>(make_service_()));
-    if (first_ == nullptr) first_ = free_.back().get();
+    if (free_first_ != nullptr) return std::move(free_first_);
+    if (free_.empty()) return Make();
     std::unique_ptr<WorkArea> area = std::move(free_.back());
     free_.pop_back();
     return area;
@@ -52,20 +52,18 @@ class WorkAreaPool {
 
   // Unless it `keeps_memory`, the pool shrinks to a few areas.
   void Give(std::unique_ptr<WorkArea> area, bool keeps_memory = true) {
-    if (!keeps_memory && free_.size() > kFewAreas)
-      free_.erase(free_.begin(), free_.end() - kFewAreas);
+    if (!keeps_memory && free_.size() > kFewAreas) free_.resize(kFewAreas);
     // The first area serves nearly all requests, and long ones would pay more for fresh memory than for their copy.
     const size_t kept_bytes = area.get() == first_ && keeps_memory ? kKeptBytesOfFirst : kKeptBytes;
     area->input.Release(kept_bytes);
     area->replies.Release(kept_bytes);
     area->batch.Clear();
-    area->commands.clear();
     if (area->batch.words.capacity() > kKeptWords) area->batch.words.shrink_to_fit();
+    area->commands.clear();
     if (area.get() == first_) {
-      free_.push_back(std::move(area));
+      free_first_ = std::move(area);
     } else if (free_.size() < kept_areas_) {
-      const bool first_is_free = !free_.empty() && free_.back().get() == first_;
-      free_.insert(free_.end() - (first_is_free ? 1 : 0), std::move(area));
+      free_.push_back(std::move(area));
     }
   }
 
@@ -73,11 +71,18 @@ class WorkAreaPool {
   static constexpr size_t kKeptBytes = 64 * 1024;
   static constexpr size_t kKeptBytesOfFirst = 512 * 1024;
   static constexpr size_t kKeptWords = 4096;
-  static constexpr size_t kFewAreas = 2;
+  static constexpr size_t kFewAreas = 1;  // besides the first
+
+  [[gnu::noinline]] std::unique_ptr<WorkArea> Make() {
+    auto area = std::make_unique<WorkArea>(make_service_());
+    if (first_ == nullptr) first_ = area.get();
+    return area;
+  }
 
   const ServiceMaker make_service_;
   const size_t kept_areas_;
-  std::vector<std::unique_ptr<WorkArea>> free_;  // the first area is last, while it is here
+  std::unique_ptr<WorkArea> free_first_;  // null while a connection has the first area
+  std::vector<std::unique_ptr<WorkArea>> free_;
   const WorkArea* first_ = nullptr;
 };
 

@@ -203,7 +203,8 @@ void CommandGate::Ask(const Session& session, PreparedCommand* out) {
   // The fast check has failed, but the full checks decide: they may still allow a protected
   // command.
   out->refusal = Refusal(RefusalText(spec, out->ref.Words(), session, state_));
-  if (out->refusal.empty()) out->refusal.text = AccessText(out->ref, session, state_);
+  if (out->refusal.empty() && !MayRun(out->ref, session, state_))
+    out->refusal.text = is_tentative_ ? "NOPERM" : AccessText(out->ref, session, state_);
   // An endpoint runs a subscriber's refused command at its own node, and its clients get no redirects.
   if (out->refusal.empty() && session.endpoint.client != nullptr) {
     out->refusal.text = SubscriberText(spec, session);

@@ -68,6 +68,8 @@ class CommandGate {
   // keys that it serves.
   void set_own_keys_only(bool only) { own_keys_only_ = only; }
   bool own_keys_only() const { return own_keys_only_; }
+  // While this is set, a refused command will be prepared again, so ACL LOG gets no entry for it.
+  void set_tentative(bool tentative) { is_tentative_ = tentative; }
 
   // Resolves, checks and routes one command for the session as it is now.
   void Prepare(const RawCommand& raw, const Session& session, PreparedCommand* out);
@@ -135,6 +137,7 @@ class CommandGate {
 
   ExecutorState& state_;
   bool own_keys_only_ = false;
+  bool is_tentative_ = false;
   NameCache names_;
 };
 

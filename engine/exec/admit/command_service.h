@@ -108,6 +108,14 @@ class CommandService {
                       ReplySink& /*sink*/) {
     CHECK(false);
   }
+
+  // ---- for a thread that serves several clients together; nothing here parks ----
+  // Tells whether the client's next commands are likely to run without parking.
+  virtual bool SuitsBatches(const Session&) const { return true; }
+  // Returns true if the client's next command may run in a shared wave (dispatcher.h), in place of
+  // Run. LeaveSharedWave must then follow.
+  virtual bool EnterSharedWave(Session&) { return false; }
+  virtual void LeaveSharedWave(Session&, bool /*has_run*/) {}
 };
 
 }  // namespace norn

@@ -7,6 +7,7 @@
 #include <span>
 #include <utility>
 
+#include "absl/container/inlined_vector.h"
 #include "engine/command/access.h"
 #include "engine/command/errors.h"
 #include "engine/command/exec_conditions.h"
@@ -158,7 +159,7 @@ class QueuedWords {
  private:
   const CommandSpec* spec_;
   size_t bytes_;
-  std::vector<std::string_view> views_;
+  absl::InlinedVector<std::string_view, 6> views_;
 };
 
 void RunQueue(std::vector<QueuedWords>& queue, CommandGroup& group, Session& session,
@@ -199,9 +200,10 @@ bool FitsMemory(const std::vector<QueuedWords>& queue, CommandGroup& group, cons
 // Takes the locks of the watched keys, the conditions and the queue. RENAME needs every partition
 // only for a value that links to other keys. So it gets only its own partitions, unless those may
 // have such a value or the queue may restore one.
-GateResult LockForQueue(PreparedCommand& exec, const std::vector<QueuedWords>& queue,
-                        std::vector<uint32_t>* partitions, LockSet& locks, CommandGate& gate,
-                        Session& session, ExecutorState& state, WallTime now) {
+GateResult LockForQueue(PreparedCommand& exec, std::span<const ExecCondition> conditions,
+                        const std::vector<QueuedWords>& queue, std::vector<uint32_t>* partitions,
+                        LockSet& locks, CommandGate& gate, Session& session, ExecutorState& state,
+                        WallTime now) {
   const CommandRef& command = exec.ref;
   const auto may_restore = [](const QueuedWords& queued) {
     const CommandSpec& spec = *queued.Ref().spec;
@@ -209,9 +211,8 @@ GateResult LockForQueue(PreparedCommand& exec, const std::vector<QueuedWords>& q
   };
   PartitionSet wanted(state.shard_count);
   wanted.Add(PartitionsOfWatches(session, state));
-  for (const KeyPosition& key : FindKeysForAccess(*command.spec, command.Words())) {
-    wanted.Add(state.view().ShardOf(state.view().MakeKey(command.words[key.word])));
-  }
+  for (const ExecCondition& condition : conditions)
+    wanted.Add(state.view().ShardOf(state.view().MakeKey(command.words[condition.key_at])));
   bool renames = false;
   bool has_script = false;
   for (const QueuedWords& queued : queue) {
@@ -255,8 +256,7 @@ void PrefetchQueue(const std::vector<QueuedWords>& queue, std::span<const uint32
                    DbIndex db, ExecutorState& state) {
   constexpr size_t kPrefetchedCommandsMax = 32;
   if (partitions.size() < 2) return;
-  std::vector<CommandRef> first;
-  first.reserve(std::min(queue.size(), kPrefetchedCommandsMax));
+  absl::InlinedVector<CommandRef, kPrefetchedCommandsMax> first;
   for (size_t i = 0; i < queue.size() && i < kPrefetchedCommandsMax; ++i) {
     CommandRef command = queue[i].Ref();
     if (command.spec->placement != Placement::kKeys || !command.spec->simple_keys) continue;
@@ -374,8 +374,8 @@ void Exec(const CommandRef& command, CommandGate& gate, Session& session, Execut
   std::vector<uint32_t> partitions;
   LockSet locks(state.env.executor(), state.partitions);
   PreparedCommand exec{.ref = command};
-  const GateResult result =
-      LockForQueue(exec, queue, &partitions, locks, gate, session, state, runner.wall());
+  const GateResult result = LockForQueue(exec, *conditions, queue, &partitions, locks, gate,
+                                         session, state, runner.wall());
   if (result == GateResult::kRefused) return RefuseCommand(exec, session, state, runner, reply);
   if (result == GateResult::kClosed) return;
   if (partitions.size() > 1) ++state.stats.multi_shard_commands;
@@ -418,6 +418,8 @@ bool Watch(const CommandRef& command, Session& session, ExecutorState& state, Ru
 void QueueCommand(const CommandRef& command, Session& session, ReplyWriter& reply) {
   Transaction& transaction = session.transaction;
   if (!transaction.broken) {
+    constexpr size_t kUsualCommands = 4;
+    if (transaction.queue.empty()) transaction.queue.reserve(kUsualCommands);
     QueuedCommand queued;
     queued.spec = command.spec;
     queued.bytes = command.request_bytes;

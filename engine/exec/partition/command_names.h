@@ -9,6 +9,7 @@
 #include "absl/status/status.h"
 #include "engine/command/table.h"
 #include "engine/config/config.h"
+#include "engine/exec/partition/name_cache.h"
 
 namespace norn {
 
@@ -22,6 +23,15 @@ class CommandNames {
 
   Resolved Resolve(std::span<const std::string_view> words) const {
     return __builtin_expect(renamed_.empty(), 1) ? ResolveCommand(words) : ResolveRenamed(words);
+  }
+  // Returns null for an unknown command or subcommand. `cache` must serve only this object.
+  const CommandSpec* Find(std::span<const std::string_view> words, NameCache& cache) const {
+    if (const CommandSpec* const known = cache.Find(words[0])) return known;
+    const Resolved resolved = Resolve(words);
+    if (resolved.spec == nullptr || resolved.unknown_subcommand) return nullptr;
+    if (resolved.spec->parent == nullptr && resolved.spec->subcommands.empty())
+      cache.Remember(words[0], resolved.spec);
+    return resolved.spec;
   }
 
  private:

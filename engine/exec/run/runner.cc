@@ -291,6 +291,7 @@ void Runner::Handle(CommandContext& context, const CommandRef& command) {
 void Runner::OnStep() {
   if (state_.budget.tight) RefreshBudget(state_);  // near the limit, this frees outgrown buffers
   if (reading_ == nullptr || !yields()) return;
+  if (is_shared_) throw ReadIsLong();
   if (HasPauses(*reading_->spec)) {
     if (options_.read_pause != nullptr) return options_.read_pause->OnStep();
     if (!wave_locks_->Held().empty()) throw ReadIsLong();

@@ -88,9 +88,10 @@ class Runner final : private ReplyPace, public EvictionHost {
       : state_(state), time_(state.env.clock()), wave_locks_(&wave_locks) {}
 
   // Prepares a dispatcher's runner for a client's pipeline. Returns the pace for the client's reply
-  // buffer.
-  ReplyPace* BeginPipeline(ReplySink& sink) {
+  // buffer. With `is_shared` the commands are of several clients, so no read may grow long.
+  ReplyPace* BeginPipeline(ReplySink& sink, bool is_shared = false) {
     sink_ = &sink;
+    is_shared_ = is_shared;
     taken_back_ = false;
     BeginTurn();
     return this;
@@ -352,6 +353,7 @@ class Runner final : private ReplyPace, public EvictionHost {
   ReplySink* sink_ = nullptr;  // null: redirects are only replies
   bool gave_way_ = false;
   bool taken_back_ = false;
+  bool is_shared_ = false;
   bool published_ = false;
   uint8_t retries_ = 0;                  // of the running command, for lack of memory
   const CommandRef* reading_ = nullptr;  // the read whose handler runs

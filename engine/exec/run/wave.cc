@@ -1,6 +1,8 @@
 #include "engine/exec/run/wave.h"
 
 #include <algorithm>
+#include <utility>
+#include "engine/base/check.h"
 #include "engine/base/plant.h"
 #include "engine/exec/admit/cold_gate.h"
 #include "engine/exec/admit/held_replies.h"
@@ -12,6 +14,10 @@
 
 namespace norn {
 namespace {
+
+// A longer reply ends a wave of several clients, because the memory budget does not count their
+// replies until they are sent.
+constexpr size_t kSharedReplyBytesMax = size_t{16} * 1024;
 
 void NoteCommand(const CommandRef& command, const ExecutorState& state, Session& session) {
   session.last_command = command.spec;
@@ -49,13 +55,13 @@ size_t Wave::TakeLocks(std::span<CommandRef> commands, bool uses_copies) {
   if (__builtin_expect(runner_.instant() >= state_.fence.until, 0) && command.has_slot() &&
       AwaitsLease(command, session, state_))
     return Need::kWait;
-  if (__builtin_expect(MayFollowLinks(*command.spec, state_.key_map), 0)) {
-    NextStep with_every_partition;
-    runner_.Run(command, {.next_step = &with_every_partition}, session, reply);
-    return with_every_partition.asked ? Need::kRerun : Need::kNothing;
-  }
   const size_t begin = reply.out().size();
   try {
+    if (__builtin_expect(MayFollowLinks(*command.spec, state_.key_map), 0)) {
+      NextStep with_every_partition;
+      runner_.Run(command, {.next_step = &with_every_partition}, session, reply);
+      return with_every_partition.asked ? Need::kRerun : Need::kNothing;
+    }
     runner_.Run(command, session, reply);
     return Need::kNothing;
   } catch (const ReadIsLong&) {
@@ -73,10 +79,13 @@ bool Wave::ServeFromCopy(const CommandRef& command, Session& session, ReplyWrite
   return true;
 }
 
-Wave::End Wave::Run(std::span<CommandRef> commands, Session& session, ReplyWriter& reply) {
+Wave::End Wave::Run(std::span<CommandRef> commands, std::span<const Sender> senders) {
+  CHECK(senders.size() == 1 || senders.size() == commands.size());
+  const size_t sender_step = senders.size() == 1 ? 0 : 1;
   runner_.RestartClock();
   runner_.TakeGaveWay();
-  bool uses_copies = copies_.IsUsable(session);
+  bool uses_copies = std::ranges::all_of(
+      senders, [this](const Sender& sender) { return copies_.IsUsable(sender.session); });
   // Later groups are prefetched while the one before them runs.
   if (!uses_copies && !state_.single() && commands.size() > 1) {
     for (const CommandRef& command : commands.first(std::min(commands.size(), WaveLocks::kMax)))
@@ -85,12 +94,14 @@ Wave::End Wave::Run(std::span<CommandRef> commands, Session& session, ReplyWrite
   End end;
   for (bool stops = false; end.ran < commands.size() && !stops && end.next == Need::kNothing;) {
     const size_t together = TakeLocks(commands.subspan(end.ran), uses_copies);
+    const Sender* sender = &senders[end.ran * sender_step];
     if (together == 0) {
-      NoteCommand(commands[end.ran], state_, session);
+      NoteCommand(commands[end.ran], state_, sender->session);
       return {.ran = end.ran, .next = Need::kWait};
     }
-    if (together > 1) PrefetchKeys(&commands[end.ran], together, state_, session.db);
+    if (together > 1) PrefetchKeys(&commands[end.ran], together, state_, sender->session.db);
     for (const CommandRef& command : commands.subspan(end.ran, together)) {
+      const auto [session, reply] = *std::exchange(sender, sender + sender_step);
       if (!command.reads_copy) {
         end.next = RunOne(command, session, reply);
         if (end.next != Need::kNothing) break;
@@ -102,7 +113,8 @@ Wave::End Wave::Run(std::span<CommandRef> commands, Session& session, ReplyWrite
       }
       ++end.ran;
       stops = runner_.TakeGaveWay() || runner_.IsTurnOver() || IsMuch(reply.out()) ||
-              state_.budget.writes_wait;
+              state_.budget.writes_wait ||
+              (sender_step != 0 && reply.out().size() > kSharedReplyBytesMax);
       if (stops) break;
     }
     if (NORN_PLANTED("release-first")) locks_.Release();

@@ -1,7 +1,8 @@
 #pragma once
-// Wave: runs consecutive commands of a pipeline that need one partition each and do not change the
-// session. It takes the locks of several commands at a time, prefetches their keys together, and
-// runs the commands in order. It never parks for a lock.
+// Wave: runs commands that need one partition each and do not change their session. They are
+// consecutive commands of one pipeline, or one command each of several clients. The wave takes the
+// locks of several commands at a time, prefetches their keys together, and runs the commands in
+// order. It never parks for a lock.
 
 #include <span>
 #include "engine/exec/run/copy_reader.h"
@@ -34,13 +35,19 @@ class Wave {
     Need next = Need::kNothing;
   };
 
+  struct Sender {
+    Session& session;
+    ReplyWriter& reply;
+  };
+
   // `locks` are those that `runner` was made with.
   Wave(ExecutorState& state, Runner& runner, CopyReader& copies, WaveLocks& locks)
       : state_(state), runner_(runner), copies_(copies), locks_(locks) {}
 
   // Runs as many commands as it can in one turn. Parks only if a command yields, and then stops after that
   // command. Holds no lock when it returns.
-  End Run(std::span<CommandRef> commands, Session& session, ReplyWriter& reply);
+  // Requires one sender for all commands, or one for each.
+  End Run(std::span<CommandRef> commands, std::span<const Sender> senders);
 
  private:
   // Returns how many of `commands` now have their lock or a hot copy. Returns 0 if another fiber

@@ -55,7 +55,7 @@ inline constexpr WaitRow kWaitRows[] = {
     {"indexes",       OnLeave::kUnnoticed,    0,                                 ""},       // search indexes to apply its writes
     {"aof",           OnLeave::kUnnoticed,    kMayGiveUpFiber,                   ""},       // the AOF and the replicas' sockets to have its writes
     {"journal",       OnLeave::kUnnoticed,    0,                                 ""},       // thread 0 to count its writes in the memory budget
-    {"commit",        OnLeave::kUnnoticed,    0,                                 ""},       // the in-sync set; CommitGate watches the client after 100 ms
+    {"commit",        OnLeave::kUnnoticed,    kMayGiveUpFiber,                   ""},       // the in-sync set; CommitGate watches the client after 100 ms
     {"output",        OnLeave::kUnnoticed,    0,                                 ""},       // the client to read its replies, while memory is short
     {"throttle",      OnLeave::kUnnoticed,    0,                                 ""},       // a replica that lags
     // ---- at an endpoint ----
