@@ -522,10 +522,11 @@ void NodeReplication::Open() {
   apply_turn_.WakeAll();
 }
 
-std::optional<MissedWrite> NodeReplication::Apply(std::span<const StreamCommand> commands) {
+std::optional<MissedWrite> NodeReplication::Apply(std::span<const StreamCommand> commands,
+                                                  absl::FunctionRef<void()> meanwhile) {
   while (cutting_) apply_turn_.Wait(Instant::Never());
   ++applying_;
-  std::optional<MissedWrite> missed = applier_->Run(commands);
+  std::optional<MissedWrite> missed = applier_->Run(commands, meanwhile);
   // The caller moves the offset before it parks.
   --applying_;
   apply_turn_.WakeAll();

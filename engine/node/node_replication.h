@@ -116,7 +116,8 @@ class NodeReplication : public ReplicationHost, private JournalListener, private
       persist::ByteSource& source,
       const std::function<void(const LoadedSnapshot&)>& at_swap) override;
   void ResetPrimarySession(DbIndex db) override;
-  std::optional<MissedWrite> Apply(std::span<const StreamCommand> commands) override;
+  std::optional<MissedWrite> Apply(std::span<const StreamCommand> commands,
+                                   absl::FunctionRef<void()> meanwhile) override;
   StreamOffset WriteOffsetOf(Session& session) override;
   StreamOffset LogSyncedOffset() override { return positions_.SyncedOffset(); }
   void HoldWrites(bool on) override { hooks_.hold_writes(on); }

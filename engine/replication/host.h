@@ -9,6 +9,7 @@
 #include <string>
 #include <string_view>
 
+#include "absl/functional/function_ref.h"
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
 #include "engine/base/ids.h"
@@ -41,7 +42,8 @@ struct LoadedSnapshot {
 struct StreamCommand {
   std::span<const std::string_view> words;
   size_t bytes = 0;
-  RedisSource* redis = nullptr;  // as Session::redis; the same for all commands of one Apply
+  RedisSource* redis = nullptr;       // as Session::redis; the same for all commands of one Apply
+  const CommandSpec* spec = nullptr;  // null: the command is resolved when it runs, by itself
 };
 
 // What the gates between parsing and handlers must know on every executor.
@@ -88,7 +90,9 @@ class ReplicationHost {
   // Runs commands of the primary's stream, in order, as no client could: no gate refuses them, nothing expires under them.
   // `on_durable_path` of each effect (the append log) is the host's own matter. Parks until they ran. Returns the first write
   // among them that failed; those behind it may have run.
-  virtual std::optional<MissedWrite> Apply(std::span<const StreamCommand> commands) = 0;
+  // Calls `meanwhile` whenever other threads have begun to apply a part. It must not park.
+  virtual std::optional<MissedWrite> Apply(std::span<const StreamCommand> commands,
+                                           absl::FunctionRef<void()> meanwhile) = 0;
 
   // A position of the stream behind everything that the session wrote, when the stream is there; 0 when it wrote nothing. Never
   // a made-up client's (B51). Runs on the session's executor. Parks.

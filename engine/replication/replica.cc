@@ -34,7 +34,11 @@ int64_t WholeSeconds(Duration d) { return d.ns / Duration::Seconds(1).ns; }
 }  // namespace
 
 bool StreamProgress::OnCommand(std::span<const std::string_view> words, size_t bytes) {
-  const CommandSpec* const spec = words.empty() ? nullptr : FindCommand(words[0]);
+  return OnCommand(words.empty() ? nullptr : FindCommand(words[0]), words, bytes);
+}
+
+bool StreamProgress::OnCommand(const CommandSpec* spec, std::span<const std::string_view> words,
+                               size_t bytes) {
   const auto is = [spec](uint64_t flags) { return spec != nullptr && (spec->flags & flags) != 0; };
   const bool no_data =
       spec != nullptr && spec->placement == Placement::kHome && !is(kSelectsDb);  // PING, REPLCONF

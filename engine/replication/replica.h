@@ -16,6 +16,8 @@
 
 namespace norn {
 
+struct CommandSpec;
+
 // Follows the commands of a stream from where it began.
 //
 //   A1  Every byte counts, whatever the command (PING, GETACK, SELECT).
@@ -26,6 +28,8 @@ class StreamProgress {
 
   // The next command was run. Returns true when everything so far counts as applied.
   bool OnCommand(std::span<const std::string_view> words, size_t bytes);
+  // The same for a caller that has the command's row; null: there is no such command.
+  bool OnCommand(const CommandSpec* spec, std::span<const std::string_view> words, size_t bytes);
 
   // Bytes run since the last TakeApplied, up to the last point that counts.
   size_t applied_bytes() const { return applied_bytes_; }

@@ -27,7 +27,8 @@ void BatchApplier::ShrinkBuffer(size_t kept_bytes) {
   if (uncounted_.empty()) uncounted_.Release(kept_bytes);
 }
 
-BatchApplier::Result BatchApplier::Apply(const CommandBatch& batch, std::string_view raw) {
+BatchApplier::Result BatchApplier::Apply(const CommandBatch& batch, std::string_view raw,
+                                         absl::FunctionRef<void()> meanwhile) {
   std::span<const ParsedCommand> rest = batch.commands;
   size_t bytes = 0;
   for (size_t at = 0; sync_.enabled() && at < rest.size();) {
@@ -40,7 +41,7 @@ BatchApplier::Result BatchApplier::Apply(const CommandBatch& batch, std::string_
       continue;
     }
     if (at > 0) {
-      Result result = ApplySpans(batch, rest.first(at), raw.substr(0, bytes));
+      Result result = ApplySpans(batch, rest.first(at), raw.substr(0, bytes), meanwhile);
       if (!result.ok()) return result;
     }
     sync_.OnCommit(*commit);
@@ -49,22 +50,23 @@ BatchApplier::Result BatchApplier::Apply(const CommandBatch& batch, std::string_
     rest = rest.subspan(at + 1);
     at = bytes = 0;
   }
-  return raw.empty() ? Result() : ApplySpans(batch, rest, raw);
+  return raw.empty() ? Result() : ApplySpans(batch, rest, raw, meanwhile);
 }
 
 BatchApplier::Result BatchApplier::ApplySpans(const CommandBatch& batch,
                                               std::span<const ParsedCommand> part,
-                                              std::string_view raw) {
+                                              std::string_view raw,
+                                              absl::FunctionRef<void()> meanwhile) {
   for (;;) {
     const StreamOffset begin = stream_.offset() + static_cast<StreamOffset>(uncounted_.size());
     redis_.release = stream_.redis_spans().ReleaseAt(begin);
     const auto span_bytes = static_cast<size_t>(stream_.redis_spans().EndOfSpanAt(begin) - begin);
-    if (raw.size() <= span_bytes) return ApplyPart(batch, part, raw);
+    if (raw.size() <= span_bytes) return ApplyPart(batch, part, raw, meanwhile);
     size_t count = 0;
     size_t bytes = 0;
     while (count < part.size() && bytes < span_bytes) bytes += part[count++].request_bytes;
     if (bytes != span_bytes) return {.damaged = true};
-    Result result = ApplyPart(batch, part.first(count), raw.substr(0, bytes));
+    Result result = ApplyPart(batch, part.first(count), raw.substr(0, bytes), meanwhile);
     if (!result.ok()) return result;
     part = part.subspan(count);
     raw.remove_prefix(bytes);
@@ -73,7 +75,8 @@ BatchApplier::Result BatchApplier::ApplySpans(const CommandBatch& batch,
 
 BatchApplier::Result BatchApplier::ApplyPart(const CommandBatch& batch,
                                              std::span<const ParsedCommand> part,
-                                             std::string_view raw) {
+                                             std::string_view raw,
+                                             absl::FunctionRef<void()> meanwhile) {
   std::vector<StreamCommand> commands;
   commands.reserve(part.size());
   size_t counted = 0;
@@ -85,32 +88,30 @@ BatchApplier::Result BatchApplier::ApplyPart(const CommandBatch& batch,
   DictionaryGuard dictionaries(redis_);
   for (const ParsedCommand& parsed : part) {
     std::span<const std::string_view> words(&batch.words[parsed.first_word], parsed.word_count);
-    MissedWrite why;
-    const bool known =
-        (redis == nullptr || RewriteRedisForm(&words, &rewritten, &why)) && CanRun(words, &why);
-    if (!known) {
-      missed = std::move(why);
-      break;  // what stands before it, and before its MULTI, is applied and counts
-    }
+    // After a miss, what stands before the command and before its MULTI is applied, and counts.
+    if (redis != nullptr && !RewriteRedisForm(&words, &rewritten, &missed)) break;
+    const CommandSpec* const spec = node_.state(0).names.Find(words, names_);
+    if (!CanRun(spec, words, &missed)) break;
     if (redis != nullptr && !dictionaries.Allows(words)) {
       missed = {.command = QuoteWord(words[0]),
                 .reason = fmt::format("{}{}", kUnknownInRedis, kKeyIsDictionary)};
       break;
     }
     counted += parsed.request_bytes;
-    progress_.OnCommand(words, parsed.request_bytes);
-    if (IsGetAck(words)) {
+    progress_.OnCommand(spec, words, parsed.request_bytes);
+    if (!spec->Has(kWrite) && IsGetAck(words)) {
       wants_ack = true;
     } else {
-      commands.push_back({words, parsed.request_bytes, redis});
-      if (sync_.enabled()) sync_.Mark(words, begin + static_cast<StreamOffset>(counted));
+      commands.push_back({words, parsed.request_bytes, redis, spec});
+      if (sync_.enabled()) sync_.Mark(spec, words, begin + static_cast<StreamOffset>(counted));
     }
   }
+  sync_.StampMarked();
   if (!missed && counted != raw.size()) return {.damaged = true};
   if (!commands.empty()) {
     const Instant began = Now();
     const Duration write_time = node_.state(0).write_time;
-    std::optional<MissedWrite> failed = host_.Apply(commands);
+    std::optional<MissedWrite> failed = host_.Apply(commands, meanwhile);
     acks_.load().NoteApply(Now() - began, node_.state(0).write_time - write_time);
     if (failed) return {.missed = std::move(failed)};
   }
@@ -132,10 +133,11 @@ BatchApplier::Result BatchApplier::ApplyPart(const CommandBatch& batch,
 }
 
 bool BatchApplier::RewriteRedisForm(std::span<const std::string_view>* args,
-                                    std::forward_list<RewrittenArgs>* kept, MissedWrite* missed) {
+                                    std::forward_list<RewrittenArgs>* kept,
+                                    std::optional<MissedWrite>* missed) {
   RedisForm form = ReadRedisForm(*args, redis_.release);
   if (!form.refusal.empty()) {
-    *missed = {.command = QuoteWord(args->front()), .reason = std::string(form.refusal)};
+    *missed = MissedWrite{.command = QuoteWord(args->front()), .reason = std::string(form.refusal)};
     return false;
   }
   if (form.uses_local_clock && !std::exchange(redis_.has_warned_of_clock, true)) {
@@ -150,22 +152,22 @@ bool BatchApplier::RewriteRedisForm(std::span<const std::string_view>* args,
   return true;
 }
 
-bool BatchApplier::CanRun(std::span<const std::string_view> words, MissedWrite* missed) {
-  const Resolved resolved = node_.state(0).names.Resolve(words);
-  if (resolved.spec != nullptr && !resolved.unknown_subcommand) {
-    if (!resolved.spec->Has(kSelectsDb) || words.size() != 2) return true;
+bool BatchApplier::CanRun(const CommandSpec* spec, std::span<const std::string_view> words,
+                          std::optional<MissedWrite>* missed) {
+  if (spec != nullptr) {
+    if (!spec->Has(kSelectsDb) || words.size() != 2) return true;
     const std::optional<int64_t> db = ParseInt64(words[1]);
     if (!db || *db < options().databases) return true;
-    *missed = {.command = fmt::format("SELECT {}", *db),
-               .reason = fmt::format("this node has {} databases", options().databases),
-               .lasting = true};
+    *missed = MissedWrite{.command = fmt::format("SELECT {}", *db),
+                          .reason = fmt::format("this node has {} databases", options().databases),
+                          .lasting = true};
     return false;
   }
   constexpr size_t kShownBytesMax = 64;
   const std::string why = persist::WhyForeignWrite(words);
-  *missed = {.command = QuoteWord(words[0].substr(0, kShownBytesMax)),
-             .reason = why.empty() ? "this node has no such command" : why,
-             .lasting = true};
+  *missed = MissedWrite{.command = QuoteWord(words[0].substr(0, kShownBytesMax)),
+                        .reason = why.empty() ? "this node has no such command" : why,
+                        .lasting = true};
   return false;
 }
 

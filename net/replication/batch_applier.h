@@ -42,7 +42,9 @@ class BatchApplier {
   void BeginStream();
   // `raw` has the bytes that `batch` was parsed from. Parks. After a failure the data is no state of the primary's: the caller must
   // leave the primary's history before it parks, or a snapshot could name that history.
-  Result Apply(const CommandBatch& batch, std::string_view raw);
+  // `meanwhile` is as in ReplicationHost::Apply.
+  Result Apply(const CommandBatch& batch, std::string_view raw,
+               absl::FunctionRef<void()> meanwhile);
   bool in_transaction() const { return progress_.in_transaction(); }
   // Returns the bytes of the transaction that has not ended yet.
   size_t open_bytes() const { return progress_.open_bytes(); }
@@ -58,15 +60,16 @@ class BatchApplier {
 
   // Applies the commands between two COMMITs.
   Result ApplySpans(const CommandBatch& batch, std::span<const ParsedCommand> part,
-                    std::string_view raw);
+                    std::string_view raw, absl::FunctionRef<void()> meanwhile);
   // Applies commands that all have the writer redis_.release.
   Result ApplyPart(const CommandBatch& batch, std::span<const ParsedCommand> part,
-                   std::string_view raw);
+                   std::string_view raw, absl::FunctionRef<void()> meanwhile);
   // Points `args` to norn's form of a command of Redis, which it adds to `kept`. If there is none, `missed` says why.
   bool RewriteRedisForm(std::span<const std::string_view>* args,
-                        std::forward_list<RewrittenArgs>* kept, MissedWrite* missed);
-  // Tells whether this node can run a command; if not, `missed` says why.
-  bool CanRun(std::span<const std::string_view> words, MissedWrite* missed);
+                        std::forward_list<RewrittenArgs>* kept, std::optional<MissedWrite>* missed);
+  // Tells whether this node can run a command with this row, which may be null; if not, `missed` says why.
+  bool CanRun(const CommandSpec* spec, std::span<const std::string_view> words,
+              std::optional<MissedWrite>* missed);
   Instant Now() { return node_.env().clock().Now(); }
   const config::Options& options() { return node_.state(0).options(); }
 
@@ -77,6 +80,7 @@ class BatchApplier {
   AckSender& acks_;
   LinkStatus& status_;
   RedisSource redis_;
+  NameCache names_;
   StreamProgress progress_{DbIndex{0}};
   ByteBuffer uncounted_;  // received after the stream's offset
 };

@@ -423,7 +423,7 @@ bool ReplicaLink::LoadFrom(PrimaryConnection& link, const std::string& primary_i
   if (NORN_PLANTED("emptied-early")) {
     const std::string_view words[] = {"FLUSHALL"};
     const StreamCommand flush[] = {{.words = words}};
-    host_.Apply(flush);
+    host_.Apply(flush, [] {});
   }
   const auto loaded = host_.LoadSnapshot(watched, at_swap);
   if (!loaded.ok()) {
@@ -568,28 +568,23 @@ void ReplicaLink::ApplyStream(PrimaryConnection& link, Course* course) {
   course->stream_since = Now();
   owner_.OnLinkUp(true);
   acks_.BeginStream();
-  RespParser parser;
-  CommandBatch batch;
   ByteBuffer& input = link.reader().input();
-  constexpr Knob kCommandsAtOnce("link-batch-commands", 4096);
+  StreamParser batches(input);
+  const RespParser& parser = batches.parser();
   Duration drain_time = kDrainTimeMax;
   for (Instant applied_at = Now();;) {
     while (paused_ && !Stopped(link_generation_) && !ahead_.IsAhead())
       pause_.Wait(Instant::Never());
     acks_.load().NoteWait(Now() - applied_at);
-    batch.Clear();
-    size_t consumed = 0;
-    const auto outcome =
-        parser.Parse(input.view(), kStreamLimits, kCommandsAtOnce.value(), batch, &consumed);
+    const auto& [batch, consumed, outcome] = batches.Next();
     if (sync_.on() && !paused_ && !applier_.in_transaction()) ahead_.BeginBatch(link.reader());
     if (!batch.commands.empty() && !AwaitMemory(batch, consumed)) return;
-    if (!batch.commands.empty() && !ApplyBatch(batch, input.view().substr(0, consumed))) {
+    if (!batch.commands.empty() && !ApplyBatch(batch, input.view().substr(0, consumed), batches))
       return;
-    }
     ahead_.EndBatch();
     if (batch.commands.empty() && consumed > 0) return LeaveDamagedStream("empty commands");
     input.Consume(consumed);
-    if (node_.state(0).budget.tight) {
+    if (node_.state(0).budget.tight && !batches.is_ahead()) {
       ReleaseLongBuffers(input, consumed);
       CompactForInput(applier_.open_bytes() + input.size() + parser.BytesWanted(input.size()));
     }
@@ -700,8 +695,12 @@ void ReplicaLink::LeaveHistory() {
   owner_.OnDataMissed();
 }
 
-bool ReplicaLink::ApplyBatch(const CommandBatch& batch, std::string_view raw) {
-  const BatchApplier::Result result = applier_.Apply(batch, raw);
+bool ReplicaLink::ApplyBatch(const CommandBatch& batch, std::string_view raw,
+                             StreamParser& batches) {
+  // While memory is short, the input must be free to shrink after each batch.
+  const BatchApplier::Result result = applier_.Apply(batch, raw, [&] {
+    if (!node_.state(0).budget.tight) batches.ParseAhead();
+  });
   if (result.damaged) LeaveDamagedStream("unexpected bytes between commands");
   if (result.missed) Miss(*result.missed);
   return result.ok();

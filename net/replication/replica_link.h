@@ -25,6 +25,7 @@
 #include "net/replication/link_reader.h"
 #include "net/replication/primary_connection.h"
 #include "net/replication/read_ahead.h"
+#include "net/replication/stream_parser.h"
 #include "net/replication/sync_replication.h"
 #include "net/wire/resp_parser.h"
 #include "net/wire/tls_endpoint.h"
@@ -150,7 +151,7 @@ class ReplicaLink {
   // The data here is no longer a state of the primary's, and only a full copy makes it one again.
   void LeaveHistory();
   // Returns false if the link must end.
-  bool ApplyBatch(const CommandBatch& batch, std::string_view raw);
+  bool ApplyBatch(const CommandBatch& batch, std::string_view raw, StreamParser& batches);
   void Miss(const MissedWrite& missed);
   bool Stopped(uint64_t generation) const { return generation != generation_; }
   Instant Now() { return node_.env().clock().Now(); }

@@ -469,7 +469,7 @@ void Replication::RefreshGates() {
 
 void Replication::RunAsOrder(std::span<const StreamCommand> commands) {
   if (!role_.is_primary()) node_.NoteUnreplicatedChange();
-  host_.Apply(commands);
+  host_.Apply(commands, [] {});
 }
 
 // ---- what commands ask ----

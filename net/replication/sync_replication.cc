@@ -236,11 +236,16 @@ void SyncReplication::MarkOwn(std::span<const uint16_t> slots, bool all) {
   if (rule_.counted.empty() || data_id_.needs_log()) Advance();
 }
 
-void SyncReplication::Mark(std::span<const std::string_view> words, StreamOffset end) {
-  slots_.Clear();
-  slots_.AddCommand(words);
-  gate_.Mark(slots_.slots(), slots_.all(), end);
-  gate_.Stamp(slots_);
+void SyncReplication::Mark(const CommandSpec* spec, std::span<const std::string_view> words,
+                           StreamOffset end) {
+  const size_t known = marked_.slots().size();
+  const bool changes_any = marked_.AddCommand(spec, words);
+  gate_.Mark(marked_.slots().subspan(known), changes_any, end);
+}
+
+void SyncReplication::StampMarked() {
+  gate_.Stamp(marked_);
+  marked_.Clear();
 }
 
 // ---- the commit point of a primary ----

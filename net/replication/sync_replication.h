@@ -93,8 +93,10 @@ class SyncReplication : private JournalListener {
 
   // Fills in what identifies this node, if it takes part.
   void Sign(Ack& ack, StreamOffset safe_offset) const;
-  // Notes a command of the stream that ends at `end`, before it runs.
-  void Mark(std::span<const std::string_view> words, StreamOffset end);
+  // Notes a command of the stream that ends at `end`. StampMarked must follow before it runs, and before the fiber parks.
+  void Mark(const CommandSpec* spec, std::span<const std::string_view> words, StreamOffset end);
+  // Shows the commands that were marked since the last call to the other executors.
+  void StampMarked();
   void OnCommit(StreamOffset offset);
   // The dataset was replaced, or no longer is a state of the primary's.
   void OnOtherData();
@@ -170,6 +172,7 @@ class SyncReplication : private JournalListener {
   StreamOffset own_end_ = -1;  // of the latest write that this node ran as a primary
   StreamOffset asked_ = -1;    // by the latest GETCOMMIT
   WrittenSlots slots_;
+  WrittenSlots marked_{slots_};                     // and not stamped yet
   bool slots_known_ = false;                        // of the effects that the journal tells now
   std::vector<std::unique_ptr<EffectSink>> sinks_;  // by executor; none with a single one
   WaitQueue written_;

@@ -18,30 +18,40 @@ void WrittenSlots::AddEffects(std::string_view resp) {
   parser.Parse(resp, kLimits, SIZE_MAX, batch_, &consumed);
   all_ |= consumed != resp.size();
   for (const ParsedCommand& command : batch_.commands) {
-    AddCommand({&batch_.words[command.first_word], command.word_count});
+    const std::span<const std::string_view> args(&batch_.words[command.first_word],
+                                                 command.word_count);
+    AddCommand(SpecOf(args), args);
   }
 }
 
-void WrittenSlots::AddCommand(std::span<const std::string_view> args) {
-  const CommandSpec* spec = names_.Find(args[0]);
-  if (spec == nullptr) {
-    spec = ResolveCommand(args).spec;
-    all_ |= spec == nullptr;
-    if (spec == nullptr) return;
-    if (spec->parent == nullptr && spec->subcommands.empty()) names_.Remember(args[0], spec);
+const CommandSpec* WrittenSlots::SpecOf(std::span<const std::string_view> args) {
+  if (const CommandSpec* const known = names_.Find(args[0])) return known;
+  const CommandSpec* const spec = ResolveCommand(args).spec;
+  if (spec != nullptr && spec->parent == nullptr && spec->subcommands.empty())
+    names_.Remember(args[0], spec);
+  return spec;
+}
+
+bool WrittenSlots::AddCommand(const CommandSpec* spec, std::span<const std::string_view> args) {
+  const bool changes_any = spec == nullptr || !AddKeys(*spec, args);
+  all_ |= changes_any;
+  return changes_any;
+}
+
+bool WrittenSlots::AddKeys(const CommandSpec& spec, std::span<const std::string_view> args) {
+  const bool writes = spec.Has(kWrite) || spec.placement == Placement::kScript;
+  if (spec.Has(kPubSub) || (!writes && spec.key_spec_count == 0)) return true;
+  if (!slot_rules_ && spec.Has(kFollowsLinks)) return false;
+  const auto first = static_cast<size_t>(spec.first_key);
+  const bool one_slot = slot_rules_ || spec.first_key == spec.last_key;
+  if (one_slot && spec.simple_keys && first > 0 && first < args.size()) {
+    slots_.push_back(KeySlot(args[first]).value);
+    return true;
   }
-  const bool writes = spec->Has(kWrite) || spec->placement == Placement::kScript;
-  if (spec->Has(kPubSub) || (!writes && spec->key_spec_count == 0)) return;
-  const auto first = static_cast<size_t>(spec->first_key);
-  all_ |= !slot_rules_ && spec->Has(kFollowsLinks);
-  const bool one_slot = slot_rules_ || spec->first_key == spec->last_key;
-  if (one_slot && spec->simple_keys && first > 0 && first < args.size()) {
-    return slots_.push_back(KeySlot(args[first]).value);
-  }
-  const auto keys = FindKeys(*spec, args);
-  all_ |= !keys || keys->empty();
-  if (!keys) return;
+  const auto keys = FindKeys(spec, args);
+  if (!keys || keys->empty()) return false;
   for (const KeyPosition& key : *keys) slots_.push_back(KeySlot(args[key.word]).value);
+  return true;
 }
 
 }  // namespace norn::net

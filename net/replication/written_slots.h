@@ -19,7 +19,8 @@ class WrittenSlots {
   explicit WrittenSlots(bool slot_rules) : slot_rules_(slot_rules) {}
 
   void Clear();
-  void AddCommand(std::span<const std::string_view> args);
+  // `spec` is null for an unknown command. Returns true if the command may have changed any slot.
+  bool AddCommand(const CommandSpec* spec, std::span<const std::string_view> args);
   // Adds whole commands in RESP.
   void AddEffects(std::string_view resp);
 
@@ -29,6 +30,10 @@ class WrittenSlots {
   bool empty() const { return !all_ && slots_.empty(); }
 
  private:
+  const CommandSpec* SpecOf(std::span<const std::string_view> args);
+  // Returns false if the command's keys do not tell all slots that it may have changed.
+  bool AddKeys(const CommandSpec& spec, std::span<const std::string_view> args);
+
   const bool slot_rules_;
   std::vector<uint16_t> slots_;
   bool all_ = false;

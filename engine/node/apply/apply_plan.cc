@@ -9,15 +9,6 @@
 
 namespace norn {
 
-const CommandSpec* ApplyPlan::SpecOf(std::span<const std::string_view> args) {
-  if (const CommandSpec* const known = names_.Find(args[0])) return known;
-  const Resolved resolved = state_.names.Resolve(args);
-  const CommandSpec* const spec = resolved.unknown_subcommand ? nullptr : resolved.spec;
-  if (spec != nullptr && spec->parent == nullptr && spec->subcommands.empty())
-    names_.Remember(args[0], spec);
-  return spec;
-}
-
 bool ApplyPlan::IsPlainWrite(const CommandSpec& spec,
                              std::span<const std::string_view> args) const {
   constexpr uint64_t kMayPark = kBlocking | kInSteps | kTakesTokens | kAsksCluster | kMigratesKeys;
@@ -40,8 +31,7 @@ size_t ApplyPlan::Read(std::span<const StreamCommand> commands, const Session& s
   bool in_transaction = false;
   steps_.clear();
   markers_.clear();
-  for (const auto& [args, bytes, redis] : commands) {
-    const CommandSpec* const spec = SpecOf(args);
+  for (const auto& [args, bytes, redis, spec] : commands) {
     const auto count = static_cast<uint32_t>(args.size());
     if (spec == nullptr || !PassesGates(*spec, count, session)) break;
     if (redis != nullptr && IsModuleCommand(args[0])) break;  // its handler changes `redis`
@@ -74,7 +64,7 @@ size_t ApplyPlan::Read(std::span<const StreamCommand> commands, const Session& s
 size_t ApplyPlan::SkipUnit(std::span<const StreamCommand> commands, bool in_transaction) {
   size_t count = 0;
   do {
-    const CommandSpec* const spec = SpecOf(commands[count++].words);
+    const CommandSpec* const spec = commands[count++].spec;
     if (spec != nullptr && (spec->flags & (kOpensMulti | kRunsMulti | kDropsMulti)) != 0)
       in_transaction = spec->Has(kOpensMulti);
   } while (in_transaction && count < commands.size());

@@ -9,7 +9,6 @@
 #include <vector>
 #include "engine/exec/admit/command_ref.h"
 #include "engine/exec/partition/executor_state.h"
-#include "engine/exec/partition/name_cache.h"
 #include "engine/replication/host.h"
 
 namespace norn {
@@ -28,7 +27,7 @@ class ApplyPlan {
   // Reads the longest run at the start of `commands`, and returns its length. Requires: `session` has no open transaction.
   size_t Read(std::span<const StreamCommand> commands, const Session& session);
   // Returns the number of commands up to the next place at which a run may begin. At least 1.
-  size_t SkipUnit(std::span<const StreamCommand> commands, bool in_transaction);
+  static size_t SkipUnit(std::span<const StreamCommand> commands, bool in_transaction);
 
   // ---- of the last run ----
   std::span<const Step> steps() const { return steps_; }
@@ -40,11 +39,9 @@ class ApplyPlan {
   std::vector<Part> Split(size_t count, std::vector<uint32_t>* shards) const;
 
  private:
-  const CommandSpec* SpecOf(std::span<const std::string_view> args);
   bool IsPlainWrite(const CommandSpec& spec, std::span<const std::string_view> args) const;
 
   const ExecutorState& state_;
-  NameCache names_;
   std::vector<Step> steps_;
   std::vector<const CommandSpec*> markers_;
   size_t bytes_ = 0;

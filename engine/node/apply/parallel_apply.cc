@@ -45,10 +45,11 @@ class ApplyJob : public std::enable_shared_from_this<ApplyJob> {
   }
 
   // Parks until all parts have run.
-  void Run() {
+  void Run(absl::FunctionRef<void()> meanwhile) {
     for (size_t helper = 1; helper < parts_.size() / kPartsPerThread; ++helper) {
       PostCall(executor_, helper, [job = shared_from_this()] { job->StartHelper(); });
     }
+    meanwhile();
     unfinished_ -= RunUnclaimed();
     while (unfinished_ > 0) executor_.Park(Instant::Never());
   }
@@ -192,7 +193,8 @@ bool MayApplyInParallel(const ExecutorState& state, size_t bytes) {
          (options.maxmemory == 0 || options.replica_ignore_maxmemory);
 }
 
-ParallelResult ApplyInParallel(ExecutorState* const* states, const ApplyPlan& plan) {
+ParallelResult ApplyInParallel(ExecutorState* const* states, const ApplyPlan& plan,
+                               absl::FunctionRef<void()> meanwhile) {
   ExecutorState& state = *states[0];
   env::Executor& executor = state.env.executor();
   CHECK(executor.Current() == 0);
@@ -209,7 +211,7 @@ ParallelResult ApplyInParallel(ExecutorState* const* states, const ApplyPlan& pl
     return {};
   if (NORN_PLANTED("apply-no-prefix")) tokens.Release();
   const auto job = std::make_shared<ApplyJob>(states, plan.steps(), std::move(parts));
-  job->Run();
+  job->Run(meanwhile);
   ParallelResult result = job->Finish();
   for (const CommandSpec* const marker : plan.markers()) ++state.stats.commands[marker->id].calls;
   state.stats.commands_processed += plan.markers().size();

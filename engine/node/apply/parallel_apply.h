@@ -21,7 +21,8 @@ struct ParallelResult {
   std::string error = {};
 };
 
-// Executor 0, without tokens. Parks.
-ParallelResult ApplyInParallel(ExecutorState* const* states, const ApplyPlan& plan);
+// Executor 0, without tokens. Parks. Calls `meanwhile` after the helpers were asked, and before executor 0 claims a part.
+ParallelResult ApplyInParallel(ExecutorState* const* states, const ApplyPlan& plan,
+                               absl::FunctionRef<void()> meanwhile);
 
 }  // namespace norn

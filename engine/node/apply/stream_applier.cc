@@ -24,7 +24,8 @@ void StreamApplier::ResetSession(DbIndex db) {
   session_.db = db;
 }
 
-std::optional<MissedWrite> StreamApplier::Run(std::span<const StreamCommand> commands) {
+std::optional<MissedWrite> StreamApplier::Run(std::span<const StreamCommand> commands,
+                                              absl::FunctionRef<void()> meanwhile) {
   if (!commands.empty()) session_.redis = commands.front().redis;
   size_t bytes = 0;
   for (const StreamCommand& command : commands) bytes += command.bytes;
@@ -33,19 +34,19 @@ std::optional<MissedWrite> StreamApplier::Run(std::span<const StreamCommand> com
     size_t count = plans ? 0 : commands.size();
     if (plans && !session_.transaction.open) {
       count = plan_.Read(commands, session_);
-      if (RunPlan()) commands = commands.subspan(std::exchange(count, 0));
+      if (RunPlan(meanwhile)) commands = commands.subspan(std::exchange(count, 0));
     }
     if (count < commands.size())
-      count += plan_.SkipUnit(commands.subspan(count), session_.transaction.open);
+      count += ApplyPlan::SkipUnit(commands.subspan(count), session_.transaction.open);
     RunInOrder(commands.first(count));
     commands = commands.subspan(count);
   }
   return std::exchange(missed_, std::nullopt);
 }
 
-bool StreamApplier::RunPlan() {
+bool StreamApplier::RunPlan(absl::FunctionRef<void()> meanwhile) {
   if (!MayApplyInParallel(*states_[0], plan_.bytes())) return false;
-  const ParallelResult result = ApplyInParallel(states_, plan_);
+  const ParallelResult result = ApplyInParallel(states_, plan_, meanwhile);
   if (result.failed != nullptr) NoteFailure(result.failed->command.Words(), result.error);
   if (result.applied) session_.db = plan_.last_db();
   return result.applied;

@@ -16,12 +16,13 @@ class StreamApplier final : private ReplySink {
 
   // Forgets an open transaction.
   void ResetSession(DbIndex db);
-  // Runs all of them, and returns the first write that failed. Parks.
-  std::optional<MissedWrite> Run(std::span<const StreamCommand> commands);
+  // Runs all of them, and returns the first write that failed. Parks. `meanwhile` is as in ReplicationHost::Apply.
+  std::optional<MissedWrite> Run(std::span<const StreamCommand> commands,
+                                 absl::FunctionRef<void()> meanwhile);
 
  private:
   // Runs the plan's commands. Returns false if they have to run in order.
-  bool RunPlan();
+  bool RunPlan(absl::FunctionRef<void()> meanwhile);
   void RunInOrder(std::span<const StreamCommand> commands);
   bool Drain() override;
   // Finds out which commands failed by what is replied so far.

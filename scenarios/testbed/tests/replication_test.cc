@@ -71,7 +71,8 @@ class MapHost : public ReplicationHost {
     return LoadedSnapshot{.stream_db = -1, .keys = data.size()};
   }
   void ResetPrimarySession(DbIndex) override {}
-  std::optional<MissedWrite> Apply(std::span<const StreamCommand> commands) override {
+  std::optional<MissedWrite> Apply(std::span<const StreamCommand> commands,
+                                   absl::FunctionRef<void()>) override {
     env_.executor().Park(env_.clock().Now() + Duration::Micros(50));
     for (const StreamCommand& command : commands) {
       if (command.words[0] == "SET") {

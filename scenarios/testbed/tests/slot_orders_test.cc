@@ -7,6 +7,7 @@
 #include <string_view>
 
 #include "engine/cluster/flight/recorded_member.h"
+#include "engine/cluster/slots/slot_migration.h"
 #include "scenarios/testbed/spec/checks.h"
 #include "scenarios/testbed/tests/two_shard_room_testing.h"
 
@@ -79,7 +80,7 @@ TEST_P(SlotOrdersInTheStream, AReplicaThatRanAClaimLeadsWithAnEpochAboveTheGrant
     const std::string epoch = fmt::format("{:040}", 500);
     const std::string_view args[] = {"CLUSTER", "SYNCSLOTS", "CLAIM", epoch, "16383-16383"};
     const StreamCommand claim{.words = args};
-    At(2)->node().replication_host().Apply({&claim, 1});
+    At(2)->node().replication_host().Apply({&claim, 1}, [] {});
   });
   RunUntil(Duration::Millis(100), [] { return false; });
   Crash(1, sim::UnsyncedFate::kAll);
