@@ -29,7 +29,6 @@
 
 #include "engine/env/env.h"
 #include "engine/env/quiet_stream.h"
-#include "engine/exec/dispatcher.h"
 #include "engine/node/node.h"
 #include "engine/session/client_login.h"
 #include "net/client/buffer_limiter.h"
@@ -114,9 +113,14 @@ class Connection final : public LoginHandle, private ReplySink {
   void ReadRequest(Instant now);
   // Runs the parsed commands. Parks.
   void RunRequest();
-  // Adds the request to the dispatcher's shared wave, if it is one simple command. LeaveWave must
-  // follow if this returns true. Neither parks.
-  bool JoinWave(Dispatcher& dispatcher);
+  // Returns the request if it is one command that may run in a wave with those of other clients.
+  // LeaveWave must then follow. Neither parks.
+  struct WaveRequest {
+    RawCommand command;
+    ByteBuffer& replies;
+    ReplySink& sink;
+  };
+  std::optional<WaveRequest> EnterWave();
   void LeaveWave(bool has_run);
   // Tells whether Run may be delayed while other requests run, once this request has run.
   bool MayReplyLater() const {

@@ -92,18 +92,17 @@ void Connection::RunRequest() {
 
 // A listener stays out, because the commands before its own may push messages that must precede its
 // reply.
-bool Connection::JoinWave(Dispatcher& dispatcher) {
+std::optional<Connection::WaveRequest> Connection::EnterWave() {
+  if (!runs_commands() || client_.closing || session().close_after_reply) return std::nullopt;
   WorkArea& area = *client_.area;
-  if (area.batch.commands.size() != 1 || area.batch_bytes != area.input.size()) return false;
-  if (client_.closing || session().close_after_reply || IsGated()) return false;
-  if (session().IsListener() || !sender_.pushes().empty()) return false;
-  if (!area.service->EnterSharedWave(session())) return false;
+  if (area.batch.commands.size() != 1 || area.batch_bytes != area.input.size()) return std::nullopt;
+  if (session().IsListener() || !sender_.pushes().empty() || IsGated()) return std::nullopt;
+  if (!area.service->EnterSharedWave(session())) return std::nullopt;
   BeginCommands(area);
   const ParsedCommand& parsed = area.batch.commands[0];
-  const RawCommand command{area.batch.words.data(), parsed.word_count, parsed.request_bytes};
-  if (dispatcher.JoinSharedWave(command, session(), area.replies, *this)) return true;
-  area.service->LeaveSharedWave(session(), /*has_run=*/false);
-  return false;
+  return WaveRequest{.command = {area.batch.words.data(), parsed.word_count, parsed.request_bytes},
+                     .replies = area.replies,
+                     .sink = *this};
 }
 
 void Connection::LeaveWave(bool has_run) {

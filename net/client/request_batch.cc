@@ -1,6 +1,7 @@
 #include "net/client/request_batch.h"
 
 #include <algorithm>
+#include <optional>
 #include <utility>
 
 #include "engine/base/check.h"
@@ -22,6 +23,16 @@ void PrefetchConnection(const Connection& connection) {
   const auto* const bytes = reinterpret_cast<const char*>(&connection);
 #pragma GCC unroll 32
   for (size_t at = 0; at < sizeof(Connection); at += kCacheLineBytes) Prefetch(bytes + at);
+}
+
+bool JoinWave(Connection& connection, Dispatcher& dispatcher) {
+  const std::optional<Connection::WaveRequest> request = connection.EnterWave();
+  if (!request) return false;
+  if (dispatcher.JoinSharedWave(request->command, connection.session(), request->replies,
+                                request->sink))
+    return true;
+  connection.LeaveWave(/*has_run=*/false);
+  return false;
 }
 
 }  // namespace
@@ -86,8 +97,7 @@ void RequestBatch::RunWave() {
   Connections joined;
   for (Queue offered = std::exchange(parsed_, {}); !offered.empty();) {
     Connection& connection = Pop(offered);
-    if (joined.size() < Dispatcher::kSharedCommandsMax && connection.runs_commands() &&
-        connection.JoinWave(*dispatcher)) {
+    if (joined.size() < Dispatcher::kSharedCommandsMax && JoinWave(connection, *dispatcher)) {
       joined.push_back(&connection);
     } else {
       Push(parsed_, connection);
