@@ -47,10 +47,12 @@ class WithoutMaxmemory(ReplicationCase):
 
 class Accounts(ReplicationCase):
     def test_quick_flushes_leave_nothing_to_pile_up(self) -> None:
-        server = self.serve({"threads": "16"})
+        # Without a limit, the allocator keeps freed pages for a while, so the peak would depend on timing.
+        server = self.serve({"threads": "16", "memory-limit": str(LIMIT)})
         keys = [arg for key in range(1000) for arg in (key, "value")]
         pipeline(server.port, [["MSET", *keys], ["FLUSHDB", "ASYNC"]] * 100)
-        self.assertLess(peak_bytes(server), 100 * MB)
+        self.assertLessEqual(int(server.info("memory")["lazyfree_pending_objects"]), 2000)
+        self.assertLess(peak_bytes(server), LIMIT)
 
     def test_further_databases_count_with_their_fixed_memory(self) -> None:
         server = self.serve({"threads": "1"})
