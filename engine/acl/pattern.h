@@ -7,14 +7,15 @@
 #include <string_view>
 
 #include "engine/base/glob.h"
+#include "engine/base/pattern_slot.h"
 
 namespace norn::acl {
 
 class Pattern {
  public:
   explicit Pattern(std::string_view text) : text_(text) {
-    const size_t special = text.find_first_of("*?[\\");
-    if (special == std::string_view::npos) {
+    const size_t special = LiteralPrefixOf(text).size();
+    if (special == text.size()) {
       kind_ = Kind::kName;
     } else if (special + 1 == text.size() && text.back() == '*') {
       kind_ = Kind::kBeginning;

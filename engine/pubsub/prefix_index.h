@@ -11,6 +11,7 @@
 
 #include "engine/base/check.h"
 #include "engine/base/glob.h"
+#include "engine/base/pattern_slot.h"
 
 namespace norn {
 
@@ -79,7 +80,7 @@ class PatternIndex {
  private:
   static std::string_view LiteralPrefix(std::string_view pattern) {
     constexpr size_t kPrefixBytesMax = 128;  // bounds the number of lengths
-    return pattern.substr(0, std::min(pattern.find_first_of("*?[\\"), kPrefixBytesMax));
+    return LiteralPrefixOf(pattern).substr(0, kPrefixBytesMax);
   }
 
   PrefixIndex<std::string_view, const Value*> index_;
