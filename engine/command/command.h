@@ -135,6 +135,7 @@ enum class FewPartitions : uint8_t {
   kOfCountedChannels,     // the channels from word 2 on
   kOfSlot,                // the slot in word 2
   kOfPattern,   // the slot that the pattern in word 1 fixes, if any; also in a transaction
+  kOccupied,    // it locks all, and visits those that NextStep::occupied lists
   kOfTracking,  // all if the client tracks prefixes, else any one
 };
 
@@ -270,6 +271,8 @@ struct NextStep {
   bool met_empty_shard = false;  // of SCAN: the next one may be empty too
   // The dispatcher's, for DBSIZE and RANDOMKEY: the keys of the database in all shards. Only the token of `shard` is held.
   uint64_t key_count = 0;
+  // The dispatcher's, for FewPartitions::kOccupied: partition 0 and all that are not blank, ascending. Empty: not known.
+  std::span<const uint32_t> occupied;
   // The runner's: what the steps so far have cost.
   Duration took;
   size_t reply_bytes = 0;

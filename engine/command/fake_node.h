@@ -46,7 +46,14 @@ class FakeNode : public NodeControl,
   }
   absl::Status RewriteConfig() override { return rewrite_status; }
 
-  NodeStats GatherStats() override { return stats; }
+  NodeStats GatherSomeStats(const StatsRequest&) override { return stats; }
+  std::vector<CommandStats> GatherCommandStats(const std::vector<uint32_t>& command_ids) override {
+    std::vector<CommandStats> found;
+    for (const uint32_t id : command_ids)
+      found.push_back(id < stats.totals.commands.size() ? stats.totals.commands[id]
+                                                        : CommandStats());
+    return found;
+  }
   void ResetStats() override { ++stat_resets; }
   void ResetLatency(const std::vector<uint32_t>& command_ids) override {
     latency_resets.push_back(command_ids);

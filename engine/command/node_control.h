@@ -182,6 +182,8 @@ struct StatsRequest {
   bool details = true;  // the counters of each command, the usage of each user, and hot keys
   // The caller holds the guard of the node's summary alone, and has refreshed that (engine/exec/summary). Else it holds every token.
   bool from_summary = false;
+  bool only_partitions =
+      false;  // the figures of keys and databases are enough, so no thread is asked
 };
 
 class NodeControl {
@@ -222,10 +224,12 @@ class NodeControl {
   virtual absl::Status RewriteConfig() = 0;
 
   // These look at every shard. Require: the caller holds every token (Placement::kAllShards). Park.
-  virtual NodeStats GatherStats() = 0;
-  virtual NodeStats GatherSomeStats(const StatsRequest&) { return GatherStats(); }
+  virtual NodeStats GatherSomeStats(const StatsRequest& request) = 0;
   virtual void ResetStats() = 0;                                            // CONFIG RESETSTAT
   virtual void ResetLatency(const std::vector<uint32_t>& command_ids) = 0;  // parks; empty: all
+  // Returns the counters of these commands, summed over all threads. Needs no lock. Parks.
+  virtual std::vector<CommandStats> GatherCommandStats(
+      const std::vector<uint32_t>& command_ids) = 0;
 
   // Empty while hotkeys-top-k is 0. Both park.
   virtual HotKeyReport GatherHotKeys() { return {}; }

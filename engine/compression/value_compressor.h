@@ -31,6 +31,7 @@ struct CompressionPolicy {
   uint64_t memory_bytes = UINT64_MAX;  // for all data; it limits the number of dictionaries
   bool forced = false;  // for tests: keep every result and every dictionary, whatever they save
   uint32_t plain_bytes_max = kPlainBytesMax;
+  bool operator==(const CompressionPolicy&) const = default;
 };
 
 struct CompressorStats {

@@ -78,7 +78,11 @@ void SoloRunner::RunOnPartitions(CommandRef command, const std::vector<uint32_t>
   if (command.spec->Has(kPubSub) && partitions.size() == state_.shard_count)
     options.locked = options.locked.first(1);
   if (command.spec->Has(kBlocking) && !session.from_primary) options.key_wait = &wait;
+  std::vector<uint32_t> occupied;
+  if (command.spec->few_partitions == FewPartitions::kOccupied && state_.summary != nullptr)
+    options.locked = next->occupied = occupied = state_.summary->Occupied();
   runner_.RunLocked(command, options, session, reply);
+  if (!occupied.empty()) state_.summary->ForgetBlank(state_, occupied);
   if (wait.asked) AwaitKeys(command, std::move(wait), locks, session, reply);
 }
 
@@ -177,7 +181,9 @@ void SoloRunner::RunInSteps(CommandRef command, Session& session, ReplyWriter& r
 bool SoloRunner::RunOnFewPartitions(CommandRef command, Session& session, ReplyWriter& reply) {
   if (state_.summary == nullptr) return false;
   const FewPartitions which = command.spec->few_partitions;
-  if (which == FewPartitions::kAll || which == FewPartitions::kOfPattern) return false;
+  if (which == FewPartitions::kAll || which == FewPartitions::kOfPattern ||
+      which == FewPartitions::kOccupied)
+    return false;
   const bool counts_keys = which == FewPartitions::kKeyCount || which == FewPartitions::kRandomKey;
   if (!counts_keys && which != FewPartitions::kFigures) {
     const std::vector<uint32_t> partitions = FewPartitionsOf(command, session, state_.view());

@@ -54,6 +54,10 @@ std::string ModuleFigures(const SumsByType& sums, std::span<const std::string_vi
   const bool wants_all = wants("everything") || wants("modules");
   std::string text;
   for (const Family* family : Families()) {
+    const auto names_module = [family](std::string_view word) {
+      return WordIs(word.substr(0, family->module.size()), family->module);
+    };
+    if (!wants_all && std::ranges::none_of(words, names_module)) continue;
     std::string_view section;
     for (const InfoField& field : family->info) {
       const std::string title = std::string(family->module).append("_").append(field.section);

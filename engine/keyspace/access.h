@@ -16,6 +16,7 @@ struct AccessPolicy {
   bool adaptive = false;
   uint32_t lfu_log_factor = 10;
   uint32_t lfu_decay_minutes = 1;  // 0: never
+  bool operator==(const AccessPolicy&) const = default;
 };
 
 // What the access bits of entries mean under these options.

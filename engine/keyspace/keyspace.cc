@@ -157,6 +157,12 @@ size_t Keyspace::KeyCount() const {
   return count;
 }
 
+bool Keyspace::IsBlank() const {
+  return std::ranges::all_of(UsedDbs(),
+                             [](const auto& db) { return db == nullptr || db->IsBlank(); }) &&
+         reclaimer_.empty() && evicted_keys_.UsedBytes() == 0 && tracking_.keys() == 0;
+}
+
 bool Keyspace::HasDeleted() const {
   if (!reclaimer_.empty() || evicted_keys_.Exceeds(RememberedFor())) return true;
   return std::ranges::any_of(UsedDbs(), [](const auto& db) {

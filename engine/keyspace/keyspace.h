@@ -179,6 +179,7 @@ class Keyspace {
   struct DeletionWords {
     std::string_view expired = "DEL";
     std::string_view evicted = "DEL";
+    bool operator==(const DeletionWords&) const = default;
   };
   const DeletionWords& deletion_words() const { return deletion_words_; }
   void set_deletion_words(const DeletionWords& words) { deletion_words_ = words; }
@@ -207,6 +208,8 @@ class Keyspace {
   CompressedSums Compressed() const;  // of all databases
   ColdSums Cold() const;              // of all databases
   size_t KeyCount() const;
+  // Tells whether a flush or SWAPDB would find nothing here: no key, no memory of one, and no tracked key.
+  bool IsBlank() const;
   // Frees about `effort` allocations of what was deleted lazily; true when nothing is left that may be freed now.
   bool ReclaimSome(size_t effort);
   // False: ReclaimSome has nothing to do.

@@ -81,6 +81,8 @@ struct KeyspaceSettings {
     keyspace.events().set_wanted(wanted_events);
   }
 
+  bool operator==(const KeyspaceSettings&) const = default;
+
   AccessPolicy access;
   compression::CompressionPolicy compression;
   Keyspace::DeletionWords deletion_words;
@@ -383,13 +385,15 @@ void Node::WarnOnce(const InexactSet& used) {
 
 // Whoever changes the configuration holds every token.
 void Node::AdoptConfig(const config::Config& config) {
+  const KeyspaceSettings old_settings(Here().state.options(), compressor_);
   VisitEveryExecutor(env_.executor(), executor_count(), [&](uint32_t i) {
     executors_[i]->state.config = config;
     ApplyToEngine(*executors_[i]);
   });
   Here().state.scripts->EvictExcess();
   const KeyspaceSettings settings(config.options, compressor_);
-  OnEveryShard([&](uint32_t, Keyspace& keyspace) { settings.ApplyTo(keyspace); });
+  if (settings != old_settings)
+    OnEveryShard([&](uint32_t, Keyspace& keyspace) { settings.ApplyTo(keyspace); });
   if (cold_store_ != nullptr) cold_codec_.Adopt(config.options);
   if (config::DataCapacity(config.options) != 0 || cold_store_ != nullptr) CountAnew(*states_[0]);
   const auto refresh = [this](uint32_t i) { RefreshBudget(*states_[i]); };

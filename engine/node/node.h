@@ -136,15 +136,16 @@ class Node : public NodeControl {
     return config_->Set(pairs, by_local_client);
   }
   absl::Status RewriteConfig() override { return config_->Rewrite(); }
-  NodeStats GatherStats() override {
-    return statistics_->Gather(NodeStatistics::Looks::kUnderTokens);
-  }
   NodeStats GatherSomeStats(const StatsRequest& request) override {
     using Looks = NodeStatistics::Looks;
-    return statistics_->Gather(request.from_summary ? Looks::kInSummary : Looks::kUnderTokens,
-                               request.details);
+    const Looks looks = request.from_summary ? Looks::kInSummary : Looks::kUnderTokens;
+    return request.only_partitions ? statistics_->GatherPartitions(looks)
+                                   : statistics_->Gather(looks, request.details);
   }
-  // The same for those who hold no token, and need not be told all of one moment: it waits for no script. Parks.
+  std::vector<CommandStats> GatherCommandStats(const std::vector<uint32_t>& command_ids) override {
+    return statistics_->GatherCommandStats(command_ids);
+  }
+  // GatherSomeStats for those who hold no token, and need not be told all of one moment: it waits for no script. Parks.
   NodeStats GatherStatsInPassing() {
     return statistics_->Gather(NodeStatistics::Looks::kInPassing);
   }

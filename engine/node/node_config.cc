@@ -20,6 +20,18 @@
 #include "engine/persist/file_source.h"
 
 namespace norn {
+namespace {
+
+// Tells whether the names and values of a CONFIG SET include an option that has no use in norn.
+bool NamesUnusedOption(const std::vector<std::string_view>& pairs) {
+  for (size_t at = 0; at < pairs.size(); at += 2) {
+    const config::Row* const row = config::FindOption(pairs[at]);
+    if (row != nullptr && row->Has(config::kUnused)) return true;
+  }
+  return false;
+}
+
+}  // namespace
 
 NodeConfig::NodeConfig(std::vector<ExecutorState*> states, Persistence& persistence,
                        NodeAccess& access, Hooks hooks)
@@ -54,7 +66,7 @@ absl::Status NodeConfig::SetAtZero(const std::vector<std::string_view>& pairs,
   absl::Status status = change.status();
   if (status.ok()) status = ApplyEffects(*change, before);
   if (status.ok()) {
-    TellUnused(before.options, change->after.options);
+    if (NamesUnusedOption(pairs)) TellUnused(before.options, change->after.options);
     hooks_.adopt(change->after);
     TellMaxmemory(before.options, change->after.options);
     const config::Options& after = change->after.options;

@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <optional>
+#include <ranges>
 #include <utility>
 
 #include "absl/cleanup/cleanup.h"
@@ -55,6 +56,11 @@ void AddExecutor(const NodeStats& part, NodeStats* sum) {
   sum->instantaneous_ops_per_s += part.instantaneous_ops_per_s;
   sum->instantaneous_input_kbps += part.instantaneous_input_kbps;
   sum->instantaneous_output_kbps += part.instantaneous_output_kbps;
+}
+
+// Tells whether any element of stats.commands may be above zero.
+bool HasCountedCommands(const ExecutorStats& stats) {
+  return stats.commands_processed + stats.total_errors != 0;
 }
 
 // Holds CachedReport::lock if it was free. Nobody waits for it.
@@ -197,6 +203,7 @@ void NodeStatistics::MakeReport(uint32_t executor, bool details, Report* report)
   if (!details) return;
   const ExecutorState& state = *states_[executor];
   state.meter.AddTo(&report->usage);
+  if (!HasCountedCommands(state.stats)) return;
   for (uint32_t id = 0; id < state.stats.commands.size(); ++id) {
     const CommandStats& command = state.stats.commands[id];
     if (command.calls + command.rejected + command.failed != 0)
@@ -339,6 +346,27 @@ NodeStats NodeStatistics::Gather(Looks looks, bool details) {
   return sum;
 }
 
+NodeStats NodeStatistics::GatherPartitions(Looks looks) {
+  NodeStats sum;
+  AddShards(looks, &sum);
+  return sum;
+}
+
+std::vector<CommandStats> NodeStatistics::GatherCommandStats(
+    const std::vector<uint32_t>& command_ids) {
+  // For each executor, the commands that it has called, by their position in command_ids.
+  std::vector<std::vector<std::pair<size_t, CommandStats>>> called(executor_count());
+  VisitEveryExecutor(env_.executor(), executor_count(), [&](uint32_t i) {
+    for (size_t at = 0; at < command_ids.size(); ++at) {
+      const CommandStats& command = states_[i]->stats.commands[command_ids[at]];
+      if (command.calls != 0) called[i].emplace_back(at, command);
+    }
+  });
+  std::vector<CommandStats> sums(command_ids.size());
+  for (const auto& [at, command] : std::views::join(called)) sums[at].Add(command);
+  return sums;
+}
+
 HotKeyReport NodeStatistics::GatherHotKeys() {
   const std::unique_ptr<HotKeySampler>& own = states_[env_.executor().Current()]->hot_keys;
   if (own == nullptr) return {};
@@ -361,8 +389,10 @@ void NodeStatistics::Reset() {
   VisitEveryExecutor(env_.executor(), executor_count(), [this](uint32_t i) {
     ExecutorStats& stats = states_[i]->stats;
     std::vector<CommandStats> commands = std::move(stats.commands);
-    for (CommandStats& command : commands) {
-      if (command.calls + command.rejected + command.failed != 0) command = {};
+    if (HasCountedCommands(stats)) {
+      for (CommandStats& command : commands) {
+        if (command.calls + command.rejected + command.failed != 0) command = {};
+      }
     }
     stats = ExecutorStats();
     stats.commands = std::move(commands);

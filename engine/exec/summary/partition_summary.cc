@@ -11,6 +11,7 @@ namespace norn {
 PartitionSummary::PartitionSummary(const ExecutorState& state)
     : used_(state.env.executor(), state.shard_count),
       keys_changed_(state.env.executor(), state.shard_count),
+      occupied_(state.env.executor(), state.shard_count),
       figures_(state.shard_count),
       totals_(state.shard_count) {
   for (uint32_t partition = 0; partition < state.shard_count; ++partition) {
@@ -26,6 +27,24 @@ std::vector<uint32_t> PartitionSummary::Outdated(Scope scope) {
   keys_changed_.ForEach(add);
   if (scope == Scope::kAllFigures) used_.ForEach(add);
   return partitions.Ascending();
+}
+
+std::vector<uint32_t> PartitionSummary::Occupied() {
+  std::vector<uint32_t> partitions = {kGuardPartition};
+  occupied_.ForEach([&partitions](uint32_t partition) {
+    if (partition != kGuardPartition) partitions.push_back(partition);
+  });
+  return partitions;
+}
+
+void PartitionSummary::ForgetBlank(const ExecutorState& state,
+                                   std::span<const uint32_t> partitions) {
+  for (const uint32_t partition : partitions) {
+    Keyspace& keyspace = *state.keyspaces[partition];
+    if (!keyspace.IsBlank()) continue;
+    occupied_.Clear(partition);
+    keyspace.ListenToKeyCount(this);  // S3
+  }
 }
 
 // Only the holder of the lock of kGuardPartition clears flags. So a partition that is not flagged

@@ -10,6 +10,10 @@
 //   S1  The cached key counts of a partition are exact unless its flag "keys changed" is set.
 //   S2  The cached key counts of all partitions describe a single moment between commands: a
 //       refresh either holds the lock of every partition flagged "keys changed", or does nothing.
+//
+// A third flag, "occupied", is set with "keys changed". It lets flushes and SWAPDB skip partitions.
+//
+//   S3  A partition is blank (Keyspace::IsBlank) unless its flag "occupied" is set.
 
 #include <cstdint>
 #include <memory>
@@ -57,14 +61,24 @@ class PartitionSummary final : private KeyCountListener {
   // Returns the first partition at or after `from` that may currently have keys in `db`.
   std::optional<uint32_t> NextWithKeys(DbIndex db, uint32_t from);
 
+  // ---- These two require all locks. ----
+  // Returns kGuardPartition and the partitions that may not be blank, in ascending order.
+  std::vector<uint32_t> Occupied();
+  // Clears the flag "occupied" of the blank ones among `partitions`.
+  void ForgetBlank(const ExecutorState& state, std::span<const uint32_t> partitions);
+
  private:
-  void BeforeKeyCountChange(uint32_t partition) override { keys_changed_.Set(partition); }
+  void BeforeKeyCountChange(uint32_t partition) override {
+    keys_changed_.Set(partition);
+    occupied_.Set(partition);
+  }
   void ReadPartition(const ExecutorState& state, uint32_t partition);
   void CountKeys(uint32_t partition, uint64_t sign);
   const PrefixSums* KeysOf(DbIndex db) const;
 
   PartitionFlags used_;
   PartitionFlags keys_changed_;
+  PartitionFlags occupied_;
   std::vector<PartitionFigures> figures_;  // indexed by partition
   PartitionTotals totals_;
   // For each database, the prefix sums of the partitions' key counts. Null for a database in which

@@ -27,19 +27,30 @@ std::optional<Db::Free> ReadFree(CommandContext& c) {
   return std::nullopt;
 }
 
+// Calls `visit` for each partition that may not be blank.
+template <typename Visit>
+void ForEachOccupied(CommandContext& c, Visit visit) {
+  if (c.next == nullptr || c.next->occupied.empty()) {
+    for (uint32_t partition = 0; partition < c.keys.shard_count(); ++partition)
+      visit(c.keys.shard(partition));
+    return;
+  }
+  for (const uint32_t partition : c.next->occupied) visit(c.keys.shard(partition));
+}
+
 // Calls flush(shard, when) for each shard. Where the client waits for much memory to be freed, others need not: the dispatcher frees
 // it in slices before the reply leaves. A transaction or script cannot do that.
 void FlushShards(CommandContext& c, Db::Free when,
                  absl::FunctionRef<void(Keyspace&, Db::Free)> flush) {
   if (when == Db::Free::kNow && c.next != nullptr) {
     uint64_t bytes = 0;
-    for (const Keyspace* shard : c.keys.shards()) bytes += shard->UsedBytes();
+    ForEachOccupied(c, [&bytes](const Keyspace& shard) { bytes += shard.UsedBytes(); });
     c.next->awaits_freeing = bytes > kFlushedAtOnceBytes.value();
     if (c.next->awaits_freeing) when = Db::Free::kLater;
   }
   std::optional<ExcusedWork> in_one_piece;
   if (c.next == nullptr) in_one_piece.emplace();
-  for (uint32_t shard = 0; shard < c.keys.shard_count(); ++shard) flush(c.keys.shard(shard), when);
+  ForEachOccupied(c, [&](Keyspace& shard) { flush(shard, when); });
   c.keys.shard(0).tracking().Flushed();
 }
 
@@ -151,11 +162,10 @@ void SwapDb(CommandContext& c) {
   if (!second) return;
   const auto outside = [&](int64_t db) { return db < 0 || db >= c.options.databases; };
   if (outside(*first) || outside(*second)) return c.reply.Error(kDbOutOfRange);
-  SwapIndexesOf(c, DbIndex{static_cast<uint32_t>(*first)}, DbIndex{static_cast<uint32_t>(*second)});
-  for (uint32_t shard = 0; shard < c.keys.shard_count(); ++shard) {
-    c.keys.shard(shard).SwapDb(DbIndex{static_cast<uint32_t>(*first)},
-                               DbIndex{static_cast<uint32_t>(*second)}, c.moment);
-  }
+  const DbIndex a{static_cast<uint32_t>(*first)};
+  const DbIndex b{static_cast<uint32_t>(*second)};
+  SwapIndexesOf(c, a, b);
+  ForEachOccupied(c, [&](Keyspace& shard) { shard.SwapDb(a, b, c.moment); });
   c.reply.Ok();
 }
 

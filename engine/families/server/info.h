@@ -68,9 +68,9 @@ struct InfoFacts {
 
 std::string InfoText(const InfoFacts& facts, InfoSections sections);
 
-// Gathers the others from all of `node` for `use`. Parks.
+// Gathers the other facts that `sections` need from all of `node`, for `use`. Parks.
 void UseInfo(NodeControl& node, const NodeStats& stats, WallTime now, Instant instant,
-             const std::function<void(const InfoFacts&)>& use);
+             InfoSections sections, const std::function<void(const InfoFacts&)>& use);
 
 // ---- the sections, each with its "# Title" line ----
 std::string InfoServer(const InfoFacts& facts);

@@ -15,9 +15,12 @@
 namespace norn {
 
 void UseInfo(NodeControl& node, const NodeStats& stats, WallTime now, Instant instant,
-             const std::function<void(const InfoFacts&)>& use) {
-  const ReplicationView replication = node.replication().View();
-  const std::string archive = node.archive() != nullptr ? node.archive()->Info() : "";
+             InfoSections sections, const std::function<void(const InfoFacts&)>& use) {
+  const auto wants = [sections](InfoSection section) { return (sections & Bit(section)) != 0; };
+  const ReplicationView replication =
+      wants(InfoSection::kReplication) ? node.replication().View() : ReplicationView();
+  const std::string archive =
+      node.archive() != nullptr && wants(InfoSection::kPersistence) ? node.archive()->Info() : "";
   ClusterControl* const cluster = node.cluster();
   use({.options = node.config().options,
        .stats = stats,
@@ -30,7 +33,8 @@ void UseInfo(NodeControl& node, const NodeStats& stats, WallTime now, Instant in
        .port = node.ListeningPortText(),
        .config_file = node.config().file,
        .replication = replication.info,
-       .cluster = cluster != nullptr ? cluster->Info() : std::string(),
+       .cluster =
+           cluster != nullptr && wants(InfoSection::kCluster) ? cluster->Info() : std::string(),
        .archive = archive,
        .pause = node.clients().PauseInForce(),
        .threads = node.env().executor().Count(),
@@ -53,11 +57,12 @@ void Info(CommandContext& c) {
     return WordIs(word, "replication") || WordIs(word, "cluster");
   };
   const StatsRequest request{.details = (sections & kDetails) != 0,
-                             .from_summary = c.next != nullptr};
+                             .from_summary = c.next != nullptr,
+                             .only_partitions = sections == Bit(InfoSection::kKeyspace)};
   const NodeStats stats = !words.empty() && std::ranges::all_of(words, needs_no_stats)
                               ? NodeStats()
                               : c.node.GatherSomeStats(request);
-  UseInfo(c.node, stats, c.now, c.instant, [&](const InfoFacts& facts) {
+  UseInfo(c.node, stats, c.now, c.instant, sections, [&](const InfoFacts& facts) {
     std::string text = InfoText(facts, sections);
     for (const std::string& more : {ModuleFigures(facts.stats.named, words), search}) {
       if (!text.empty() && !more.empty()) text += "\r\n";

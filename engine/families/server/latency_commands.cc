@@ -2,10 +2,13 @@
 
 #include <fmt/format.h>
 
+#include <algorithm>
 #include <string>
 #include <string_view>
 #include <vector>
 
+#include "absl/container/flat_hash_map.h"
+#include "absl/functional/function_ref.h"
 #include "engine/command/latency.h"
 #include "engine/command/node_control.h"
 #include "engine/command/replies.h"
@@ -17,9 +20,8 @@ namespace norn::handlers {
 namespace {
 
 // Replies a command's distribution if it was ever called; returns how many it replied.
-size_t ReplyHistogram(CommandContext& c, const CommandSpec& spec, const ExecutorStats& stats) {
-  if (spec.id >= stats.commands.size()) return 0;
-  const std::vector<LatencyStep> steps = LatencySteps(stats.commands[spec.id]);
+size_t ReplyHistogram(CommandContext& c, const CommandSpec& spec, const CommandStats& stats) {
+  const std::vector<LatencyStep> steps = LatencySteps(stats);
   if (steps.empty()) return 0;
   c.reply.Bulk(spec.full_name);
   c.reply.Map(2);
@@ -34,27 +36,32 @@ size_t ReplyHistogram(CommandContext& c, const CommandSpec& spec, const Executor
   return 1;
 }
 
-size_t ReplyHistograms(CommandContext& c, const CommandSpec& spec, const ExecutorStats& stats) {
-  size_t replied = ReplyHistogram(c, spec, stats);
-  for (const CommandSpec& subcommand : spec.subcommands) {
-    replied += ReplyHistogram(c, subcommand, stats);
+// Visits the commands that LATENCY HISTOGRAM names, or all, each followed by its subcommands.
+void ForEachNamedCommand(CommandContext& c, absl::FunctionRef<void(const CommandSpec&)> visit) {
+  const auto visit_family = [visit](const CommandSpec& spec) {
+    visit(spec);
+    std::ranges::for_each(spec.subcommands, visit);
+  };
+  if (c.count() == 2) std::ranges::for_each(AllCommands(), visit_family);
+  for (const std::string_view name : c.words.subspan(2)) {
+    if (const CommandSpec* const spec = FindByFullName(name)) visit_family(*spec);
   }
-  return replied;
 }
 
 }  // namespace
 
 void LatencyHistogram(CommandContext& c) {
-  const ExecutorStats stats = c.node.GatherSomeStats({.from_summary = c.next != nullptr}).totals;
+  std::vector<uint32_t> ids;
+  absl::flat_hash_map<uint32_t, size_t> position_of_id;  // never iterated
+  ForEachNamedCommand(c, [&](const CommandSpec& spec) {
+    if (position_of_id.try_emplace(spec.id, ids.size()).second) ids.push_back(spec.id);
+  });
+  const std::vector<CommandStats> stats = c.node.GatherCommandStats(ids);
   const ReplyWriter::Deferred begun = c.reply.BeginDeferred();
   size_t replied = 0;
-  if (c.count() == 2) {
-    for (const CommandSpec& spec : AllCommands()) replied += ReplyHistograms(c, spec, stats);
-  }
-  for (std::string_view name : c.words.subspan(2)) {
-    const CommandSpec* spec = FindByFullName(name);
-    if (spec != nullptr) replied += ReplyHistograms(c, *spec, stats);
-  }
+  ForEachNamedCommand(c, [&](const CommandSpec& spec) {
+    replied += ReplyHistogram(c, spec, stats[position_of_id.at(spec.id)]);
+  });
   c.reply.EndMap(begun, replied);
 }
 

@@ -299,7 +299,7 @@ HttpResponse MetricsServer::Scrape(const HttpRequest& request) {
   }
   const NodeStats stats = node_.GatherStatsInPassing();
   env::Clock& clock = node_.env().clock();
-  UseInfo(node_, stats, clock.Wall(), clock.Now(), [&](const InfoFacts& facts) {
+  UseInfo(node_, stats, clock.Wall(), clock.Now(), ~InfoSections{0}, [&](const InfoFacts& facts) {
     response.body = NodeMetrics(
         facts, more_info, open ? MetricFormat::kOpenMetrics : MetricFormat::kPrometheus, children);
   });
