@@ -30,6 +30,10 @@ def stall(case, server):
     os.waitid(os.P_PID, server.pid, os.WSTOPPED)
 
 
+def messages_received(server):
+    return int(cluster_info(server)["cluster_stats_messages_received"])
+
+
 class OneServer(ReplicationCase):
     def test_each_kind_of_pause_keeps_the_data_and_serves_reads(self):
         for pause, end in ((("CLIENT", "PAUSE", 60000, "WRITE"), ("CLIENT", "UNPAUSE")), (("FAILOVER",), ("FAILOVER", "ABORT")),
@@ -85,6 +89,9 @@ class Endpoints(EndpointCase):
         stall(self, owner)
         self.assertEqual(replica.ask("CLUSTER", "FAILOVER"), "OK")
         wait_for(lambda: cluster_info(replica).get("cluster_stats_messages_mfstart_sent"), "the replica has asked for the pause")
+        # The bus's own thread writes the request. It has done so once it has written later messages too.
+        received = messages_received(other)
+        wait_for(lambda: messages_received(other) > received + 5, "the request has left")
         stall(self, replica)
         owner.process.send_signal(signal.SIGCONT)
         wait_for(lambda: owner.info("cluster")["cluster_lease_milliseconds"] == "0", "the owner has given up its lease")
