@@ -89,7 +89,7 @@ class Endpoints(EndpointCase):
         stall(self, owner)
         self.assertEqual(replica.ask("CLUSTER", "FAILOVER"), "OK")
         wait_for(lambda: cluster_info(replica).get("cluster_stats_messages_mfstart_sent"), "the replica has asked for the pause")
-        # The bus's own thread writes the request. It has done so once it has written later messages too.
+        # The bus thread writes messages in order, so the request has left when later messages have arrived.
         received = messages_received(other)
         wait_for(lambda: messages_received(other) > received + 5, "the request has left")
         stall(self, replica)

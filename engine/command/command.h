@@ -135,7 +135,7 @@ enum class FewPartitions : uint8_t {
   kOfCountedChannels,     // the channels from word 2 on
   kOfSlot,                // the slot in word 2
   kOfPattern,   // the slot that the pattern in word 1 fixes, if any; also in a transaction
-  kOccupied,    // it locks all, and visits those that NextStep::occupied lists
+  kOccupied,    // all, but the handler visits only those of NextStep::occupied
   kOfTracking,  // all if the client tracks prefixes, else any one
 };
 
@@ -271,7 +271,8 @@ struct NextStep {
   bool met_empty_shard = false;  // of SCAN: the next one may be empty too
   // The dispatcher's, for DBSIZE and RANDOMKEY: the keys of the database in all shards. Only the token of `shard` is held.
   uint64_t key_count = 0;
-  // The dispatcher's, for FewPartitions::kOccupied: partition 0 and all that are not blank, ascending. Empty: not known.
+  // The partitions that a command of FewPartitions::kOccupied must visit, in ascending order. If the
+  // span is empty, the command must visit every partition.
   std::span<const uint32_t> occupied;
   // The runner's: what the steps so far have cost.
   Duration took;

@@ -182,8 +182,8 @@ struct StatsRequest {
   bool details = true;  // the counters of each command, the usage of each user, and hot keys
   // The caller holds the guard of the node's summary alone, and has refreshed that (engine/exec/summary). Else it holds every token.
   bool from_summary = false;
-  bool only_partitions =
-      false;  // the figures of keys and databases are enough, so no thread is asked
+  // The caller needs only the figures of keys and databases, so no other thread is asked.
+  bool only_partitions = false;
 };
 
 class NodeControl {

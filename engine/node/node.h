@@ -145,7 +145,8 @@ class Node : public NodeControl {
   std::vector<CommandStats> GatherCommandStats(const std::vector<uint32_t>& command_ids) override {
     return statistics_->GatherCommandStats(command_ids);
   }
-  // GatherSomeStats for those who hold no token, and need not be told all of one moment: it waits for no script. Parks.
+  // Gathers the statistics for a caller that holds no lock. The figures are not all of one moment,
+  // so the call waits for no script. Parks.
   NodeStats GatherStatsInPassing() {
     return statistics_->Gather(NodeStatistics::Looks::kInPassing);
   }

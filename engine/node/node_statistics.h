@@ -50,7 +50,7 @@ class NodeStatistics {
   // `details`: as StatsRequest says. Parks.
   enum class Looks : uint8_t { kUnderTokens, kInPassing, kInSummary };
   NodeStats Gather(Looks looks, bool details = true);
-  // The part of Gather that the partitions count.
+  // Returns only the statistics that the partitions count, such as keys and memory.
   NodeStats GatherPartitions(Looks looks);
   // As in NodeControl.
   std::vector<CommandStats> GatherCommandStats(const std::vector<uint32_t>& command_ids);

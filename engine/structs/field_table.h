@@ -7,7 +7,7 @@
 //     | head u8 | name length 1..5 | value length 1..5, if any | deadline i64, if any | name | value |
 //
 //     head      bit 0: has a deadline; bit 1: has a value; lengths: 7 bits a byte, lowest first, bit 7: more follow
-//     deadline  a field with a long value has room for one in any case
+//     deadline  a field with a long value always has room for a deadline
 //
 // so that a member of 14 bytes takes 16, and a field of two short strings 32. The table (hash_table.h) adds 11 to 13 bytes and
 // knows which fields have deadlines.

@@ -197,7 +197,7 @@ bool AwaitHeldValue(const CommandRef& command, Session& session,
   const CommandSpec& own = *command.spec;
   if ((own.flags & (kWrite | kDenyOom | kRunsMulti)) == 0 && own.placement != Placement::kScript)
     return false;
-  if (own.Has(kWholeDbs)) return false;  // it changes no value in place
+  if (own.Has(kWholeDbs)) return false;  // a flush or SWAPDB changes no value in place
   const HeldValueSearch search(partitions, state);
   if (!search.MayFind()) return false;
   if (AwaitSnapshotRoom(command, session, locks, state)) return true;

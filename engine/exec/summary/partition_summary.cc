@@ -30,11 +30,10 @@ std::vector<uint32_t> PartitionSummary::Outdated(Scope scope) {
 }
 
 std::vector<uint32_t> PartitionSummary::Occupied() {
-  std::vector<uint32_t> partitions = {kGuardPartition};
-  occupied_.ForEach([&partitions](uint32_t partition) {
-    if (partition != kGuardPartition) partitions.push_back(partition);
-  });
-  return partitions;
+  PartitionSet partitions(static_cast<uint32_t>(figures_.size()));
+  partitions.Add(kGuardPartition);
+  occupied_.ForEach([&partitions](uint32_t partition) { partitions.Add(partition); });
+  return partitions.Ascending();
 }
 
 void PartitionSummary::ForgetBlank(const ExecutorState& state,
