@@ -202,12 +202,14 @@ std::string UnusedLine(std::string_view option) {
                      option);
 }
 
+bool IsUnusedButSet(const Row& row, const Options& options) {
+  return row.Has(kUnused) && Format(row, options) != Format(row, Defaults());
+}
+
 std::vector<std::string_view> UnusedButSet(const Options& options) {
   std::vector<std::string_view> names;
   for (const Row& row : OptionTable()) {
-    if (row.Has(kUnused) && Format(row, options) != Format(row, Defaults())) {
-      names.push_back(row.name);
-    }
+    if (IsUnusedButSet(row, options)) names.push_back(row.name);
   }
   return names;
 }

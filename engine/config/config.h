@@ -98,6 +98,7 @@ bool IsSensitive(std::string_view name);
 
 // Options that differ from their default and have no use in norn yet: worth a line in the log, at the start and when they are set.
 std::vector<std::string_view> UnusedButSet(const Options& options);
+bool IsUnusedButSet(const Row& row, const Options& options);
 std::string UnusedLine(std::string_view option);
 
 }  // namespace norn::config

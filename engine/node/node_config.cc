@@ -20,18 +20,6 @@
 #include "engine/persist/file_source.h"
 
 namespace norn {
-namespace {
-
-// Tells whether the names and values of a CONFIG SET include an option that has no use in norn.
-bool NamesUnusedOption(const std::vector<std::string_view>& pairs) {
-  for (size_t at = 0; at < pairs.size(); at += 2) {
-    const config::Row* const row = config::FindOption(pairs[at]);
-    if (row != nullptr && row->Has(config::kUnused)) return true;
-  }
-  return false;
-}
-
-}  // namespace
 
 NodeConfig::NodeConfig(std::vector<ExecutorState*> states, Persistence& persistence,
                        NodeAccess& access, Hooks hooks)
@@ -66,7 +54,7 @@ absl::Status NodeConfig::SetAtZero(const std::vector<std::string_view>& pairs,
   absl::Status status = change.status();
   if (status.ok()) status = ApplyEffects(*change, before);
   if (status.ok()) {
-    if (NamesUnusedOption(pairs)) TellUnused(before.options, change->after.options);
+    TellUnused(pairs, before.options, change->after.options);
     hooks_.adopt(change->after);
     TellMaxmemory(before.options, change->after.options);
     const config::Options& after = change->after.options;
@@ -82,11 +70,13 @@ absl::Status NodeConfig::SetAtZero(const std::vector<std::string_view>& pairs,
 }
 
 // Of the options that were just given a value.
-void NodeConfig::TellUnused(const config::Options& before, const config::Options& after) {
-  for (const std::string_view name : config::UnusedButSet(after)) {
-    const config::Row& row = *config::FindOption(name);
+void NodeConfig::TellUnused(const std::vector<std::string_view>& pairs,
+                            const config::Options& before, const config::Options& after) {
+  for (size_t at = 0; at < pairs.size(); at += 2) {
+    const config::Row& row = *config::FindOption(pairs[at]);
+    if (!config::IsUnusedButSet(row, after)) continue;
     if (config::Format(row, before) == config::Format(row, after)) continue;
-    states_[0]->log.Notice("{}", config::UnusedLine(name));
+    states_[0]->log.Notice("{}", config::UnusedLine(row.name));
   }
 }
 

@@ -45,7 +45,8 @@ class NodeConfig {
  private:
   absl::Status SetAtZero(const std::vector<std::string_view>& pairs, bool by_local_client);
   absl::Status RewriteAtZero();
-  void TellUnused(const config::Options& before, const config::Options& after);
+  void TellUnused(const std::vector<std::string_view>& pairs, const config::Options& before,
+                  const config::Options& after);
   void TellMaxmemory(const config::Options& before, const config::Options& after);
   absl::Status ApplyEffects(const config::Change& change, const config::Config& before);
   absl::Status ApplyEffect(config::Effect effect, const config::Config& after);
