@@ -129,6 +129,11 @@ class Keyspace {
   KeyWaits& waits() { return waits_; }
   const KeyWaits& waits() const { return waits_; }
   TrackingTable& tracking() { return tracking_; }
+  // Calls TrackingTable::Remember. The first tracked key ends IsBlank, so the listener of the key count is told.
+  void TrackRead(std::string_view key, TrackingTable::Reader reader, size_t keys_max) {
+    if (tracking_.keys() == 0) BeforeKeyCountChange();
+    tracking_.Remember(key, reader, keys_max);
+  }
   // These two equal waits().has_ready() and tracking().has_changes(), and read only the keyspace's first cache line.
   bool has_ready_waiters() const { return has_ready_waiters_; }
   bool has_tracked_changes() const { return has_tracked_changes_; }

@@ -391,9 +391,7 @@ void Runner::TellOthers(const CommandRef& command, const Session& session, DbInd
   for (const KeyPosition& position : FindKeysForAccess(*command.spec, command.Words())) {
     const std::string_view key = command.words[position.word];
     Keyspace& keyspace = state_.view().ShardFor(state_.view().MakeKey(key));
-    // The first tracked key makes a partition occupied (S3 of summary/partition_summary.h).
-    if (keyspace.tracking().keys() == 0) keyspace.BeforeKeyCountChange();
-    keyspace.tracking().Remember(key, {TrackedId(session), executor}, keys_max);
+    keyspace.TrackRead(key, {TrackedId(session), executor}, keys_max);
   }
   if (state_.options().maxmemory == 0) return;
   for (const uint32_t partition : TouchedBy(command)) ReturnRoom(state_, partition);
