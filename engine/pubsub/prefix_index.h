@@ -9,6 +9,8 @@
 #include <string>
 #include <string_view>
 
+#include "absl/container/flat_hash_map.h"
+#include "absl/hash/hash.h"
 #include "engine/base/check.h"
 #include "engine/base/glob.h"
 #include "engine/base/pattern_slot.h"
@@ -21,11 +23,8 @@ class PrefixIndex {
  public:
   // Returns the value, which is made if it is missing.
   Value& Add(std::string_view prefix, const Key& key) {
-    auto row = rows_.find(prefix);
-    if (row == rows_.end()) {
-      row = rows_.emplace(std::string(prefix), Row()).first;
-      ++lengths_[prefix.size()];
-    }
+    const auto [row, is_new] = rows_.try_emplace(std::string(prefix));
+    if (is_new) ++lengths_[prefix.size()];
     return row->second[key];
   }
 
@@ -36,6 +35,7 @@ class PrefixIndex {
     if (!row->second.empty()) return;
     const size_t length = prefix.size();
     rows_.erase(row);
+    if (rows_.size() < rows_.capacity() / kSparseFactor) rows_.rehash(0);
     if (--lengths_[length] == 0) lengths_.erase(length);
   }
 
@@ -54,8 +54,16 @@ class PrefixIndex {
 
  private:
   using Row = std::map<Key, Value>;
+  // The table shrinks when it has this many times more slots than prefixes.
+  static constexpr size_t kSparseFactor = 16;
 
-  std::map<std::string, Row, std::less<>> rows_;
+  // Debian's Abseil has its own string_view, so its default hash accepts no std::string_view.
+  struct Hash {
+    using is_transparent = void;
+    size_t operator()(std::string_view prefix) const { return absl::HashOf(prefix); }
+  };
+
+  absl::flat_hash_map<std::string, Row, Hash, std::equal_to<>> rows_;  // never iterated
   std::map<size_t, size_t> lengths_;  // how many prefixes have each
 };
 

@@ -43,5 +43,19 @@ TEST(PrefixIndexTest, KeepsAPrefixOfTheSameLengthWhenAnotherGoes) {
   EXPECT_TRUE(index.empty());
 }
 
+TEST(PrefixIndexTest, ValuesStayInPlaceWhileTheTableGrowsAndShrinks) {
+  constexpr int kOthers = 1000;
+  PrefixIndex<int, bool> index;
+  const bool* const kept = &index.Add("kept", -1);
+  for (int i = 0; i < kOthers; ++i) index.Add(std::to_string(i), i);
+  for (int i = 0; i < kOthers; ++i) index.Remove(std::to_string(i), i);
+  std::vector<const bool*> found;
+  for (const std::string_view text : {"kept:1", "17"}) {
+    index.ForEachPrefixOf(
+        text, [&](std::string_view, int, const bool& value) { found.push_back(&value); });
+  }
+  EXPECT_THAT(found, ::testing::ElementsAre(kept));
+}
+
 }  // namespace
 }  // namespace norn

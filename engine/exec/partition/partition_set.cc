@@ -1,12 +1,21 @@
 #include "engine/exec/partition/partition_set.h"
 
+#include <array>
 #include <bit>
+#include <numeric>
 #include <ranges>
 
 namespace norn {
 
 std::vector<uint32_t> EveryPartition(uint32_t count) {
-  return {std::from_range, std::views::iota(0U, count)};
+  // Every command on all partitions needs this list, and copying is faster than counting.
+  static constexpr auto kUsual = [] {
+    std::array<uint32_t, 1024> numbers{};
+    std::ranges::iota(numbers, 0U);
+    return numbers;
+  }();
+  if (count > kUsual.size()) return {std::from_range, std::views::iota(0U, count)};
+  return {kUsual.begin(), kUsual.begin() + count};
 }
 
 void PartitionSet::AddAll() {
