@@ -4,6 +4,7 @@
 
 #include <algorithm>
 #include <memory>
+#include <ranges>
 #include <span>
 #include <utility>
 
@@ -23,6 +24,7 @@
 #include "engine/exec/group/script_run.h"
 #include "engine/exec/memory/memory_budget.h"
 #include "engine/exec/partition/lock_set.h"
+#include "engine/exec/partition/partition_prefetch.h"
 #include "engine/exec/run/key_prefetch.h"
 #include "engine/families/linked_keys.h"
 
@@ -55,6 +57,14 @@ void Unwatch(Session& session, ExecutorState& state) {
   if (session.watched.capacity() > kKeptWatchesMax) session.watched.shrink_to_fit();
   session.watched_bytes = 0;
   session.watched_by_hash.reset();
+}
+
+// Takes the locks for Unwatch. Parks.
+void EndWatches(Session& session, ExecutorState& state) {
+  if (session.watched.empty()) return;
+  LockSet locks(state.env.executor(), state.partitions);
+  AwaitLocks(locks, PartitionsOfWatches(session, state), /*refusable=*/false, session);
+  Unwatch(session, state);
 }
 
 bool IsWatched(const Session& session, const Key& key) {
@@ -385,10 +395,23 @@ void Exec(const CommandRef& command, CommandGate& gate, Session& session, Execut
       [&] { ExecLocked(exec.ref, *conditions, queue, group, session, state, runner, reply); });
 }
 
+// Prefetches the entries of WATCH's first keys, so that their cache misses overlap. Requires the
+// locks.
+void PrefetchWatched(const CommandRef& command, DbIndex db, const KeyspaceView& view) {
+  constexpr size_t kKeysMax = 32;
+  if (command.word_count < 3) return;
+  absl::InlinedVector<Key, kKeysMax> keys;
+  for (const std::string_view word : command.Words().subspan(1) | std::views::take(kKeysMax))
+    keys.push_back(view.MakeKey(word));
+  for (const Key& key : keys) view.DbFor(key, db).PrefetchBucket(key);
+  for (const Key& key : keys) view.DbFor(key, db).PrefetchEntry(key);
+}
+
 // Runs WATCH. Returns false if it has replied an error.
 bool Watch(const CommandRef& command, Session& session, ExecutorState& state, Runner& runner,
            ReplyWriter& reply) {
   const std::vector<uint32_t> partitions = PartitionsOf(command, state.view());
+  PrefetchPartitions(partitions, state);
   LockSet locks(state.env.executor(), state.partitions);
   // Valkey: serves WATCH during a busy script. Here the script's locks also guard the table of
   // watchers.
@@ -401,6 +424,7 @@ bool Watch(const CommandRef& command, Session& session, ExecutorState& state, Ru
           .deletes_expired = !state.condition.replica && !state.options().import_mode && !paused};
       refusal = runner.SlotRefusal(command, session, moment);
       if (!refusal.empty()) return;
+      PrefetchWatched(command, session.db, state.view());
       for (const std::string_view word : command.Words().subspan(1)) {
         const Key key = state.view().MakeKey(word);
         if (IsWatched(session, key)) continue;
@@ -462,11 +486,7 @@ void AnswerIfKept(size_t reply_begin, Session& session, ExecutorState& state, Re
 }
 
 void AbandonTransaction(Session& session, ExecutorState& state) {
-  if (!session.watched.empty()) {
-    LockSet locks(state.env.executor(), state.partitions);
-    AwaitLocks(locks, PartitionsOfWatches(session, state), /*refusable=*/false, session);
-    Unwatch(session, state);
-  }
+  EndWatches(session, state);
   CloseTransaction(session);
 }
 
@@ -491,9 +511,7 @@ void RunTransactionCommand(const CommandRef& command, Session& session, Executor
   } else if (spec.Has(kWatches)) {
     if (!Watch(command, session, state, runner, reply)) return;
   } else {  // UNWATCH
-    const Transaction kept = std::move(session.transaction);
-    AbandonTransaction(session, state);
-    session.transaction = kept;
+    EndWatches(session, state);
   }
   ++state.stats.commands[spec.id].calls;
   ++state.stats.commands_processed;
