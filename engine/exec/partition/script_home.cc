@@ -73,9 +73,13 @@ ScriptHome::Known* ScriptHome::Find(const ScriptSha& sha) {
 }
 
 ScriptHome::Known* ScriptHome::FindByText(std::string_view body) {
-  const auto found = by_text_.find(body);
-  if (found == by_text_.end()) return nullptr;
-  Known* const known = Find(found->second);
+  const auto indexed = by_text_.find(body);
+  Known* const known = Find(indexed != by_text_.end() ? indexed->second : ShaOf(body));
+  if (known == nullptr) return nullptr;
+  if (indexed == by_text_.end()) {
+    if (known->script->body != body) return nullptr;  // two texts can have the same SHA-1
+    by_text_.emplace(known->script->body, known->script->sha);
+  }
   NoteUse(*known);
   return known;
 }
@@ -119,7 +123,6 @@ void ScriptHome::Add(const ScriptPtr& script, bool evictable, bool declared_keys
   Known& known = at->second;
   if (is_new) {
     known.script = script;
-    by_text_.emplace(script->body, script->sha);
     known.declared_keys_only = declared_keys_only;
     script_bytes_ += script->body.size();
     if (evictable) {
@@ -200,13 +203,14 @@ std::vector<ScriptSha> ScriptHome::ChooseEvictions() const {
 
 // Does nothing if a change since the choice has removed the script, or was its SCRIPT LOAD.
 void ScriptHome::Evict(const ScriptSha& sha) {
-  const Known* const known = Find(sha);
-  if (known == nullptr || !known->evictable) return;
-  by_text_.erase(known->script->body);
-  script_bytes_ -= known->script->body.size();
-  evictable_bytes_ -= known->script->body.size();
-  by_use_.erase(*known->evictable);
-  scripts_.erase(sha);
+  const auto found = scripts_.find(sha);
+  if (found == scripts_.end() || !found->second.evictable) return;
+  const std::string_view body = found->second.script->body;
+  if (!by_text_.empty()) by_text_.erase(body);
+  script_bytes_ -= body.size();
+  evictable_bytes_ -= body.size();
+  by_use_.erase(*found->second.evictable);
+  scripts_.erase(found);
   ++evicted_;
 }
 

@@ -146,8 +146,8 @@ class ScriptHome final : public ScriptControl {
   env::Env& env_;
   std::vector<ScriptHome*> all_;
   absl::flat_hash_map<ScriptSha, Known> scripts_;  // never iterated
-  // An index of scripts_ by source text, because hashing a text is many times cheaper than
-  // computing its SHA-1. The keys point into the cached scripts.
+  // An index of the scripts that FindByText has found on this executor, because hashing a text is
+  // many times cheaper than computing its SHA-1. The keys point into the cached scripts.
   absl::flat_hash_map<std::string_view, ScriptSha> by_text_;  // never iterated
   // The scripts that came from EVAL. On executor 0, the least recently used come first (S3).
   std::list<ScriptSha> by_use_;
