@@ -42,6 +42,7 @@ Duration DataDelays::DelayOf(const sim::SimDisk::Access& access) {
     load_until_ = world_.now() + time;
     return time;
   }
+  awaits_load_ = false;  // a node with nothing to load reads back the AOF that it has just created
   // The engine writes each snapshot and each AOF base under a temporary name.
   const std::string_view name = access.path.substr(access.path.rfind('/') + 1);
   if (access.offset > 0 || !name.starts_with("temp-")) return {};

@@ -92,6 +92,13 @@ TEST_F(DataDelaysTest, OnlyTheFirstReadOfAStartIsSlow) {
   EXPECT_EQ(SecondsToRead("dump.rdb"), 7);
 }
 
+TEST_F(DataDelaysTest, AFileThatTheStartHasWrittenIsNotLoaded) {
+  delays_.Enable();
+  delays_.SetStarting(true);
+  SecondsToWrite("appendonly.aof.1.incr.aof");
+  EXPECT_EQ(SecondsToRead("appendonly.aof.1.incr.aof"), 0);
+}
+
 TEST_F(DataDelaysTest, AFullSyncTakesItsTimeAndLosesNoByte) {
   delays_.Enable();
   EXPECT_EQ(SecondsToSync("+PONG\r\n+FULLRESYNC id 0\r\n\n$20\r\nREDIS0011 keys.. END",
