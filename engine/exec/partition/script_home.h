@@ -11,6 +11,7 @@
 //
 // script_run.h lists the guarantees that a script has while it runs.
 
+#include <cstdint>
 #include <list>
 #include <memory>
 #include <optional>
