@@ -268,8 +268,9 @@ struct StateFields {
   }
   template <typename Codec>
   static void Of(Codec& codec, Handshakes& meetings) {
-    auto& [context, links, handshakes, meet_again, newcomers] = meetings;
-    codec(handshakes, meet_again, newcomers);
+    auto& [context, links, handshakes, meet_again, newcomers, only_contact, meet_others_at] =
+        meetings;
+    codec(handshakes, meet_again, newcomers, only_contact, meet_others_at);
   }
   template <typename Codec>
   static void Of(Codec& codec, Peers& others) {

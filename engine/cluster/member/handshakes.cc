@@ -93,6 +93,9 @@ Handshake Handshakes::End(const NodeId& provisional) {
 void Handshakes::OnMember(const NodeId& id, Instant now) {
   meet_again_[id] = now + Patience();
   newcomers_[id] = now;
+  if (context_.view->nodes().size() > 2) return;
+  only_contact_ = id;
+  meet_others_at_ = now + Patience();
 }
 
 void Handshakes::ForgetOldNewcomers(Instant now) {
@@ -109,11 +112,21 @@ std::vector<NodeId> Handshakes::Doubtful(Instant now) {
     ask_at = now + Patience();
     doubtful.push_back(id);
   }
+  if (only_contact_.empty()) return doubtful;
+  const bool is_due = now >= meet_others_at_;
+  const bool knows_others = context_.view->nodes().size() > 2;
+  if (is_due || !knows_others) meet_others_at_ = now + Patience();
+  if (!is_due) return doubtful;
+  for (const auto& [id, node] : context_.view->nodes()) {
+    if (id != context_.self().id && id != only_contact_ && !meet_again_.contains(id))
+      doubtful.push_back(id);
+  }
   return doubtful;
 }
 
 // Whoever only shakes hands gives the link up in time: what lasts longer is a member's. Until then its words put a MEET off.
 void Handshakes::OnWord(const Link& link, const BusMessage& message, Instant now) {
+  if (!link.outgoing && message.header->sender != only_contact_) only_contact_ = {};
   if (meet_again_.empty()) return;
   const auto doubted = meet_again_.find(message.header->sender);
   if (link.outgoing || doubted == meet_again_.end()) return;

@@ -4,6 +4,9 @@
 // A handshake has two ends, and each gives up on its own: a member that never shows that it took this node in is met again, or
 // it would stay ignorant of this node, and all that others hear from it. Valkey 8.1: likewise, and whenever no link of it is up.
 //
+// The first member that a node meets introduces it to the others, unless it crashes. So the node meets them itself, until one of them has
+// connected to it. After that it never does, or a forgotten node would return.
+//
 // Pure; executor 0.
 
 #include <cstdint>
@@ -49,7 +52,10 @@ class Handshakes {
   void RetryLater(Handshake& handshake, Instant now);
   // Requires: there is one of that name.
   Handshake End(const NodeId& provisional);
-  void Clear() { handshakes_.clear(); }
+  void Clear() {
+    handshakes_.clear();
+    only_contact_ = {};
+  }
 
   // ---- those that ended well ----
   void OnMember(const NodeId& id, Instant now);
@@ -72,6 +78,8 @@ class Handshakes {
   std::map<NodeId, Handshake> handshakes_;
   std::map<NodeId, Instant> meet_again_;  // and when to ask
   std::map<NodeId, Instant> newcomers_;
+  NodeId only_contact_;  // empty once another node has connected
+  Instant meet_others_at_;
 };
 
 }  // namespace norn::cluster

@@ -258,6 +258,15 @@ TEST(Member, ForgettingIsToldAndHolds) {
   EXPECT_FALSE(room.Knows(2, 3));
 }
 
+TEST(Member, ANodeThatHasJoinedMeetsNobodyAfterItIsForgotten) {
+  MemberRoom room(3);
+  room.Form(2);
+  room.Of(1).Forget(Node(3), room.now());
+  room.Run(70'000);  // a FORGET holds for a minute
+  EXPECT_FALSE(room.Knows(1, 3));
+  EXPECT_FALSE(room.Knows(2, 3));
+}
+
 TEST(Member, AnOwnerOfSlotsIsNotForgottenByHearsay) {
   MemberRoom room(3);
   room.Form(3);
