@@ -31,6 +31,7 @@ enum class Kind : uint8_t {
   kSignOfLife = 16,
   kProcessProbe = 17,
   kCloneNotice = 18,
+  kImportedSlots = 19,
 };
 
 // Precedes the fields of synchronous replication, which a message has only where a shard uses it.
@@ -462,6 +463,7 @@ std::optional<ElectionMessage> ReadMessage(Kind kind, Reader& in) {
     case Kind::kSignOfLife:
     case Kind::kProcessProbe:
     case Kind::kCloneNotice:
+    case Kind::kImportedSlots:
       break;  // DecodeNornNews
   }
   return std::nullopt;
@@ -571,6 +573,10 @@ struct NewsWriter {
     out.Byte(static_cast<uint8_t>(Kind::kGivenSlots));
     Ranges(given.slots);
   }
+  void operator()(const ImportedSlots& imported) {
+    out.Byte(static_cast<uint8_t>(Kind::kImportedSlots));
+    Ranges(imported.slots);
+  }
   void operator()(const LaterClaim& later) {
     out.Byte(static_cast<uint8_t>(Kind::kLaterClaim));
     out.Name(later.owner);
@@ -667,6 +673,9 @@ std::optional<NornNews> DecodeNornNews(std::string_view payload) {
       break;
     case Kind::kGivenSlots:
       if (auto slots = ReadRanges(in)) news = GivenSlots{*std::move(slots)};
+      break;
+    case Kind::kImportedSlots:
+      if (auto slots = ReadRanges(in)) news = ImportedSlots{*std::move(slots)};
       break;
     case Kind::kLaterClaim:
       if (auto later = ReadLaterClaim(in)) news = *std::move(later);

@@ -61,6 +61,11 @@ struct GivenSlots {
   std::vector<SlotRange> slots;
   bool operator==(const GivenSlots&) const = default;
 };
+// The sender's shard imports these slots key by key from the receiver's, and the receiver has no data (member/own_slots.h).
+struct ImportedSlots {
+  std::vector<SlotRange> slots;
+  bool operator==(const ImportedSlots&) const = default;
+};
 // What the sender last heard from the receiver's primary.
 struct LastReport {
   NodeId primary;
@@ -91,7 +96,7 @@ struct CloneNotice {
 };
 
 using NornNews = std::variant<LightBeat, Suspicions, Verdicts, GivenSlots, LaterClaim, LastReport,
-                              SignOfLife, ProcessProbe, CloneNotice>;
+                              SignOfLife, ProcessProbe, CloneNotice, ImportedSlots>;
 std::string EncodeNornNews(const NornNews& news);
 // nullopt: malformed, or of another kind (an election message).
 std::optional<NornNews> DecodeNornNews(std::string_view payload);

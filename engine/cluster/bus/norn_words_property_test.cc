@@ -169,7 +169,7 @@ std::vector<NodeId> SomeIds() {
 }
 
 NornNews SomeNews() {
-  switch (*rc::gen::inRange(0, 5)) {
+  switch (*rc::gen::inRange(0, 6)) {
     case 0:
       return LightBeat{.is_pong = Any<bool>(),
                        .hears_quorum = Any<bool>(),
@@ -181,6 +181,8 @@ NornNews SomeNews() {
       return GivenSlots{{{SlotId{5}, SlotId{9}}, {SlotId{11}, SlotId{kSlotCount - 1}}}};
     case 3:
       return LaterClaim{SomeId<NodeId>(), Any<uint64_t>(), {{SlotId{5}, SlotId{9}}}};
+    case 4:
+      return ImportedSlots{{{SlotId{5}, SlotId{9}}}};
     default:
       return Verdicts{.failed = SomeIds()};
   }

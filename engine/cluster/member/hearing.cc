@@ -42,7 +42,10 @@ void Hearing::OnMessage(LinkId id, const BusMessage& message, Instant now) {
     context_.view->ObserveEpoch(std::max(header.current_epoch, header.config_epoch));
   }
   if (const auto* beat = std::get_if<Heartbeat>(&message.body)) {
-    return heartbeats_.Read(arrival, *beat);
+    heartbeats_.Read(arrival, *beat);
+    const ClusterNode* const sender = context_.view->Find(header.sender);
+    if (sender != nullptr && !sender->data.has_data) slots_.TellImports();
+    return;
   }
   if (arrival.sender != nullptr) OnMemberMessage(arrival, message.body);
 }
@@ -126,6 +129,8 @@ void Hearing::OnNews(LinkId link, const NodeId& from, const NornNews& news, Inst
     clones_.OnProbe(link, from, *probe, now);
   if (std::holds_alternative<CloneNotice>(news)) clones_.OnNotice(from);
   if (const auto* given = std::get_if<GivenSlots>(&news)) slots_.OnGivenTo(from, *given, now);
+  if (const auto* imported = std::get_if<ImportedSlots>(&news))
+    slots_.OnImportedBy(from, *imported);
   if (const auto* report = std::get_if<LastReport>(&news))
     context_.recovery.OnLastReport(from, *report, now);
   if (const auto* later = std::get_if<LaterClaim>(&news)) {

@@ -4,6 +4,8 @@
 
 #include <algorithm>
 
+#include "engine/cluster/names/features.h"
+
 namespace norn::cluster {
 namespace {
 
@@ -69,7 +71,7 @@ void OwnSlots::SetStable(SlotId slot, AnswerWhen answer) {
   if (open_slots_.Close(slot)) ChangedOpenSlot(slot, answer);
 }
 
-// No message tells of open slots: the file of the next change may have this one too.
+// No heartbeat tells of open slots: the file of the next change may have this one too.
 void OwnSlots::ChangedOpenSlot(SlotId slot, AnswerWhen answer) {
   context_.Changed(answer == AnswerWhen::kSaved);
   if (answer == AnswerWhen::kSaved) return;
@@ -94,6 +96,39 @@ void OwnSlots::Step(Instant now) {
     const Peer* const peer =
         context_.IsNorn(owner) ? peers_.Find(owner) : nullptr;  // M2 of member.h
     if (peer != nullptr) speaker_.SendNorn(*peer, EncodeNornNews(GivenSlots{slots.Ranges()}));
+  }
+  TellImports();
+}
+
+void OwnSlots::TellImports() {
+  std::map<ClusterShardId, SlotSet> by_source;
+  for (const auto& [slot, from] : importing()) {
+    if (const ClusterNode* const owner = context_.view->OwnerOf(slot))
+      by_source[owner->shard].Set(slot);
+  }
+  by_source.erase(context_.self().shard);
+  for (const auto& [shard, slots] : by_source) {
+    for (const ClusterNode* member : context_.view->MembersOf(shard)) {
+      const bool is_empty_replica =
+          !member->is_primary() && !member->told.witness && !member->data.has_data;
+      const Peer* const peer = is_empty_replica && context_.IsNorn(*member) &&
+                                       member->told.norn_level >= kImportedSlotsLevel
+                                   ? peers_.Find(*member)
+                                   : nullptr;
+      if (peer != nullptr) speaker_.SendNorn(*peer, EncodeNornNews(ImportedSlots{slots.Ranges()}));
+    }
+  }
+}
+
+void OwnSlots::OnImportedBy(const NodeId& from, const ImportedSlots& imported) {
+  const ClusterNode& self = context_.self();
+  const ClusterNode* const target = context_.view->Find(context_.view->LeaderOfShardOf(from));
+  if (self.is_primary() || self.data.has_data || target == nullptr || target->shard == self.shard)
+    return;
+  for (const SlotId slot : ToSet(imported.slots)) {
+    if (!context_.view->OwnShardHas(slot) || migrating().contains(slot)) continue;
+    open_slots_.SetMigrating(slot, target->id);
+    ChangedOpenSlot(slot, AnswerWhen::kSaved);
   }
 }
 

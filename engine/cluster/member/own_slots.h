@@ -49,6 +49,10 @@ class OwnSlots {
   // Whether a slot that it gives to this node will be claimed here even if a crash loses the order.
   bool AwaitsClaims(const NodeId& source) const;
   void OnGivenTo(const NodeId& from, const GivenSlots& given, Instant now);
+  // A replica learns of open slots from its primary's stream. One without data may be promoted before that (Y3 of shard_recovery.h, or
+  // FORCE), and would then hide the keys that have moved. So each member of the target's shard tells it, at each step and heartbeat.
+  void TellImports();
+  void OnImportedBy(const NodeId& from, const ImportedSlots& imported);
   void Step(Instant now);
   // Tells the view whether this shard hands slots over (T10 of topology.h) or imports keys.
   void NoteOpenMoves();

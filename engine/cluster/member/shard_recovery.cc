@@ -440,9 +440,25 @@ ShardRecovery::Verdict ShardRecovery::JudgeEmptyReplica(const ClusterNode& prima
   // A node that has dropped its data for a full sync cannot begin a term.
   if (!is_cache || !context_.data.has_data) return {};
   if (!IsGivenUp(primary, now)) return {Wait::kSilentMember, primary.id};
+  if (const ClusterNode* const silent = PrimaryOfSilentShard(now))
+    return {Wait::kSilentMember, silent->id};
   const Verdict verdict = Compare(now);
   stands_empty_ = verdict.wait == Wait::kNone;
   return verdict;
+}
+
+// Y3. Returns the primary of another shard of which no member answers, or null. That shard may have keys of an open slot of this one,
+// which only its members can report (OwnSlots::TellImports).
+const ClusterNode* ShardRecovery::PrimaryOfSilentShard(Instant now) const {
+  const auto answers = [&](const ClusterNode* member) {
+    return !member->told.witness && Answers(*member, now);
+  };
+  for (const auto& [id, node] : context_.view->nodes()) {
+    if (node.owns_slots() && node.shard != context_.self().shard &&
+        std::ranges::none_of(context_.view->MembersOf(node.shard), answers))
+      return &node;
+  }
+  return nullptr;
 }
 
 // Y3

@@ -14,8 +14,9 @@
 //       files, or if this node is in the in-sync set, and so has every acknowledged write.
 //   Y3  Outside the set, a silent primary that has files is awaited without limit: hosts return minutes apart after a power failure.
 //       The exceptions are cluster-replica-validity-factor 0, and an AOF that reaches all that the voters heard of the primary. In a
-//       cache, where no absent member has files, even an empty replica stands after old_data_wait(). A restarted replica of a cache
-//       counts as empty unless its primary stays away that long, since its leftover snapshot may be of any age.
+//       cache, where no absent member has files, even an empty replica stands after old_data_wait(), once each other shard has
+//       had the chance to tell it of open slots. A restarted replica of a cache counts as empty unless its primary stays away that
+//       long, since its leftover snapshot may be of any age.
 //   Y4  Data ages only while its primary could take writes, which ends when the voters last heard it.
 //   Y5  A primary whose disk has taken no write for a node timeout gives way, while a member that has its writes could be elected.
 //       The final snapshot of a shutdown counts as such a time. So does a primary with a thread that is stuck for BusyTimeMax.
@@ -156,6 +157,7 @@ class ShardRecovery {
   bool IsGivenUp(const ClusterNode& member, Instant now) const;
   bool MayHaveFiles(const ClusterNode& member) const;
   bool HasOnlyLeftover() const;
+  const ClusterNode* PrimaryOfSilentShard(Instant now) const;
   bool AwaitsPrimary(const ClusterNode& primary, Instant now) const;
   bool WasFreshAt(Instant at, Instant now) const;
   bool WasFreshWhenLastHeard(const ClusterNode& primary, Instant now) const;

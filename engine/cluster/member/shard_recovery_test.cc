@@ -302,6 +302,34 @@ TEST_F(CacheShard, ElectsAnEmptyReplicaAfterTheLongWait) {
   EXPECT_TRUE(IsUnclean(4));
 }
 
+TEST_F(CacheShard, AnEmptyReplicaLearnsOfAnOpenSlotFromItsTarget) {
+  StopShard();
+  room_.Of(2).slots().SetImporting(SlotId{7}, Node(1));
+  StartWith(4, Empty());
+  ASSERT_TRUE(Leads(4, 12'000));
+  EXPECT_EQ(room_.Of(4).slots().migrating(), (OpenSlots::Others{{SlotId{7}, Node(2)}}));
+}
+
+TEST_F(CacheShard, AReplicaWithDataLearnsOfOpenSlotsOnlyFromItsPrimary) {
+  room_.Of(2).slots().SetImporting(SlotId{7}, Node(1));
+  room_.Run(2000);
+  EXPECT_TRUE(room_.Of(4).slots().migrating().empty());
+}
+
+TEST_F(CacheShard, AnEmptyReplicaWaitsForEachOtherShardToAnswer) {
+  StopShard();
+  StartWith(4, Empty());
+  room_.Run(5000);
+  for (const int node : {2, 5}) room_.Of(node).slots().SetImporting(SlotId{7}, Node(1));
+  for (const int node : {2, 5}) room_.PlaceOf(node).cut = true;
+  room_.Run(15'000);
+  EXPECT_FALSE(room_.Of(4).recovery().stands_empty());
+  EXPECT_EQ(WaitOf(4), "silent-member");
+  for (const int node : {2, 5}) room_.PlaceOf(node).cut = false;
+  ASSERT_TRUE(Leads(4, 12'000));
+  EXPECT_TRUE(room_.Of(4).slots().migrating().contains(SlotId{7}));
+}
+
 TEST_F(CacheShard, TakesAnUnknownPrimaryForOneWithFilesUnlessTheValidityFactorIsZero) {
   StopShard();
   ForgetMemberFiles();

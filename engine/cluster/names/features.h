@@ -13,6 +13,8 @@ namespace norn::cluster {
 inline constexpr uint16_t kOldestNornLevel = 6;
 // From 0.8.0 on, a header names the sender's process, and no refusal extends a lease.
 inline constexpr uint16_t kProcessIdsLevel = 7;
+// From 0.8.0 on, a replica without data is told which slots of its shard are open.
+inline constexpr uint16_t kImportedSlotsLevel = 7;
 // The level of this release.
 inline constexpr uint16_t kNornLevel = kProcessIdsLevel;
 

@@ -28,12 +28,12 @@ constexpr std::array<std::string_view, 9> kElectionRows = {
     "bus ballot-request", "bus ballot-vote",  "bus ballot-denial",
     "bus lease-request",  "bus lease-grant",  "bus table-prepare",
     "bus table-accept",   "bus table-answer", "bus table-news"};
-// By the alternatives of NornNews, without the last three: nothing depends on one SignOfLife, a
-// ProcessProbe is repeated, and a CloneNotice goes to no member.
+// By the alternatives of NornNews, without the last four: nothing depends on one SignOfLife, a
+// ProcessProbe and ImportedSlots are repeated, and a CloneNotice goes to no member.
 constexpr auto kNewsRows =
     std::to_array<std::string_view>({"bus light-beat", "bus suspicions", "bus verdicts",
                                      "bus given-slots", "bus later-claim", "bus last-report"});
-static_assert(kNewsRows.size() + 3 == std::variant_size_v<cluster::NornNews>);
+static_assert(kNewsRows.size() + 4 == std::variant_size_v<cluster::NornNews>);
 
 uint16_t TypeAt(std::string_view message) {
   return static_cast<uint16_t>(

@@ -529,11 +529,7 @@ std::string_view WriteChecker::WhyLostAt(const Takeover& takeover, WriteId id) c
     return other.ended >= SentAt(id) && other.began <= takeover.ended &&
            std::ranges::count(other.former_primaries, write.node) > 0;
   });
-  // A cache that has lost every copy goes on with an empty replica. If that replica was down or away, it does not know that the slot is open.
-  const bool missed_move =
-      takeover.in_cache && takeover.was_empty &&
-      HappenedAt(disruptions_, takeover.node, cost::kAway | cost::kStop, SentAt(id), SentAt(id));
-  if (write.imported && !target_changed && !missed_move && write.node != takeover.node &&
+  if (write.imported && !target_changed && write.node != takeover.node &&
       std::ranges::count(takeover.members, write.node) == 0 &&
       !members_.WasNot(write.node, SlotOf(id), SentAt(id)) &&
       !members_.WasNotBetween(takeover.node, SlotOf(id), SentAt(id), takeover.ended)) {

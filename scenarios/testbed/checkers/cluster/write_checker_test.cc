@@ -454,26 +454,6 @@ TEST(WriteChecker, OnlyTheTargetsOwnWritesSurviveASourceThatGoesBack) {
   EXPECT_EQ(verdict(0, 11), "lost");
 }
 
-TEST(WriteChecker, OnlyAnEmptyReplicaOfACacheThatWasAwayMayHideTheTargetsWrites) {
-  const auto verdict = [](bool in_cache, bool was_empty, int64_t away_from) {
-    OneWrite one;
-    one.HasSlot(3, true, 9).AcknowledgedBy(3, /*imported=*/true);
-    one.Did(1, cost::kAbsence, away_from, 2).Did(0, kKilledWithoutLog, 12, 60);
-    one.checker().Add({.node = 1,
-                       .began = AtSecond(25),
-                       .ended = AtSecond(25),
-                       .former_primaries = {0},
-                       .members = {0, 2},
-                       .in_cache = in_cache,
-                       .was_empty = was_empty});
-    return one.Verdict();
-  };
-  EXPECT_EQ(verdict(true, true, 9), "no-copy");
-  EXPECT_EQ(verdict(false, true, 9), "lost");
-  EXPECT_EQ(verdict(true, false, 9), "lost");
-  EXPECT_EQ(verdict(true, true, 11), "lost");
-}
-
 TEST(WriteChecker, TheSourcesOlderCopyCountsAfterARestartOfTheTarget) {
   const auto verdict = [](int64_t restarted_in) {
     OneWrite one;
