@@ -20,7 +20,7 @@ struct CoverRow {
 };
 
 // clang-format off
-inline constexpr std::array<CoverRow, 87> kCovers = {{
+inline constexpr std::array<CoverRow, 89> kCovers = {{
     {"vote_not_ready", "a voter denies because it started a moment ago"},
     {"vote_old_ballot", "a voter denies a ballot that it promised to somebody, or a smaller one"},
     {"vote_stale_config", "a voter denies and tells of the shard's later primary (B11)"},
@@ -74,6 +74,8 @@ inline constexpr std::array<CoverRow, 87> kCovers = {{
     {"budget_paces_for_peer", "writes are slowed to the pace of a replica or a slot migration"},
     {"budget_admits_in_turn", "a long request or reply waits for its turn because memory is short"},
     {"budget_lowers_data_limit", "a cache evicts below maxmemory because the process needs the room"},
+    {"group_evicts", "a key group evicts its own keys at its cap"},
+    {"group_refuses_write", "a key group refuses a write at its cap"},
     {"tier_gate_reads", "a command waits for its cold values without a lock"},
     {"tier_late_read", "a lookup reads a cold value while its thread waits"},
     {"tier_drops_late_value", "the value of a late read becomes cold again after its command"},

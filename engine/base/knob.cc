@@ -20,6 +20,8 @@ constexpr auto kKnobs = std::to_array<KnobRow>({
     {"graph-restore-steps", 1, "steps of one slice of restoring a stored graph"},
     {"free-at-once", 1, "allocations of a value that is freed at once; a larger one is freed in slices"},
     {"free-slice", 1, "allocations of such a slice"},
+    {"recount-slice", 1, "keys that such a slice counts for key-groups"},
+    {"prefix-slice", 1, "keys that MEMORY PREFIXES walks between two yields"},
     {"scan-keys", 1, "keys that one step of SCAN or KEYS visits"},
     {"small-request-bytes", 1, "what a request builds before it draws on the node's memory"},
     {"cursor-chunk-keys", 1, "keys of a cursor that are packed together"},

@@ -45,6 +45,7 @@ namespace norn {
 class AccessControl;
 class ArchiveControl;
 class BackupControl;
+class KeyReportControl;
 class RetainingLog;
 class StatusControl;
 class SharedConfigControl;
@@ -262,7 +263,8 @@ class NodeControl {
   virtual UsageControl* usage() { return nullptr; }      // usage_control.h; null: there is none
   virtual BackupControl* backup() { return nullptr; }    // backup_control.h; null: there is none
   virtual ArchiveControl* archive() { return nullptr; }  // archive_control.h; null: it is off
-  virtual ReplicationControl& replication() = 0;         // replication_control.h
+  virtual KeyReportControl* key_reports() { return nullptr; }  // key_reports.h; may be null
+  virtual ReplicationControl& replication() = 0;               // replication_control.h
   virtual MigrationControl& migration() = 0;  // of the current executor; migration_control.h
   virtual ClusterControl* cluster() = 0;      // cluster_control.h; null: this node is in no cluster
   virtual PeerLinks* peers() { return nullptr; }               // peer_links.h; null likewise

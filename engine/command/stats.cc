@@ -63,6 +63,7 @@ void ExecutorStats::Add(const ExecutorStats& other) {
   memory_budget_waits += other.memory_budget_waits;
   memory_budget_wait_us += other.memory_budget_wait_us;
   requests_rejected_memory += other.requests_rejected_memory;
+  oom_errors_of_caps += other.oom_errors_of_caps;
   defrag.hits += other.defrag.hits;
   defrag.misses += other.defrag.misses;
   defrag.key_hits += other.defrag.key_hits;

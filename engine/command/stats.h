@@ -81,6 +81,7 @@ struct ExecutorStats {
   uint64_t memory_budget_waits = 0;
   uint64_t memory_budget_wait_us = 0;
   uint64_t requests_rejected_memory = 0;
+  uint64_t oom_errors_of_caps = 0;  // of errors["OOM"], those that the cap of a key group caused
   // The most that the node's requests have held, as this executor saw it since its last round of housekeeping. Is not summed.
   uint64_t request_peak_bytes = 0;
   uint64_t reads_processed = 0;

@@ -10,8 +10,9 @@ namespace {
 bool EvictsAnyKey(const Options& options) {
   using enum MaxmemoryPolicy;
   const MaxmemoryPolicy policy = options.maxmemory_policy;
-  return policy == kAllKeysLru || policy == kAllKeysLfu || policy == kAllKeysRandom ||
-         policy == kAllKeysAdaptive;
+  const bool is_allkeys = policy == kAllKeysLru || policy == kAllKeysLfu ||
+                          policy == kAllKeysRandom || policy == kAllKeysAdaptive;
+  return is_allkeys && !HasProtectedGroup(options);
 }
 
 // These options need an in-sync set, whatever else is set.

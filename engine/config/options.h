@@ -12,6 +12,7 @@
 
 #include "engine/config/archive_options.h"
 #include "engine/config/data_options.h"
+#include "engine/config/key_groups.h"
 #include "engine/config/option_values.h"
 
 namespace norn::config {
@@ -50,6 +51,7 @@ struct Options : DataOptions, ArchiveOptions {
   int64_t metrics_port = 0;
   std::vector<std::string> metrics_bind;
   bool metrics_user_names = false;
+  bool metrics_key_prefixes = false;
   std::vector<std::string> rdma_bind;
   int64_t rdma_port = 0;
   int64_t rdma_rx_size = 0;
@@ -162,6 +164,7 @@ struct Options : DataOptions, ArchiveOptions {
   bool has_kill_limit = false;       // a cgroup kills the process at some size; likewise
   uint64_t memory_limit = 0;         // bytes; 0: usable_memory_bytes
   int64_t maxmemory_scripts = 0;     // negative: a percentage of maxmemory
+  std::vector<KeyGroup> key_groups;
   int64_t maxmemory_samples = 0;
   int64_t maxmemory_eviction_tenacity = 0;
   bool value_compression = false;

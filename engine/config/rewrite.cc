@@ -150,8 +150,9 @@ std::vector<RewriteLine> OverridingLines(const Row& row, const Options& options)
     lines.push_back(
         {fmt::format("{} {}", row.FileName(), initial.empty() ? "\"\"" : initial), true});
   }
-  // Further lines of `save` add to those before them; an empty one ends them.
-  if (row.name == "save" && !options.save.empty()) lines.insert(lines.begin(), {"save \"\"", true});
+  // Further lines of these two options add to those before them; an empty one ends them.
+  if ((row.name == "save" || row.name == "key-groups") && !Format(row, options).empty())
+    lines.insert(lines.begin(), {fmt::format("{} \"\"", row.name), true});
   for (RewriteLine& line : lines) line.force = true;
   return lines;
 }

@@ -8,9 +8,11 @@
 #include <fmt/format.h>
 #include <fmt/ranges.h>
 
+#include <algorithm>
 #include <charconv>
 #include <cstddef>
 #include <optional>
+#include <set>
 #include <utility>
 
 #include "absl/strings/str_join.h"
@@ -96,6 +98,48 @@ std::optional<ClientClass> ParseClientClass(std::string_view word) {
   if (name == "slave" || name == "replica") return kReplicaClient;
   if (name == "pubsub") return kPubsubClient;
   return std::nullopt;
+}
+
+Reason ParseSelector(std::string_view word, KeyGroup& group) {
+  if (!std::ranges::all_of(word, [](char c) { return c > ' ' && c <= '~'; }))
+    return "a selector must be printable ASCII without blanks";
+  if (word.size() > kGroupPrefixBytesMax + 1)
+    return fmt::format("a prefix may have at most {} bytes", kGroupPrefixBytesMax);
+  if (word.ends_with('*')) {
+    group.prefix = word.substr(0, word.size() - 1);
+    if (group.prefix.find_first_of("*?") == std::string::npos) return {};
+    return fmt::format("'{}' is a pattern, but a selector may have a wildcard only at its end",
+                       word);
+  }
+  const std::optional<int64_t> db =
+      WordIs(word.substr(0, 3), "db=") ? ParseInt64(word.substr(3)) : std::nullopt;
+  if (!db || !std::in_range<uint32_t>(*db))
+    return fmt::format("'{}' is no selector: give PREFIX*, db=N or *", word);
+  group.db = static_cast<uint32_t>(*db);
+  return {};
+}
+
+// Parses a selector, a cap and a policy.
+Reason ParseKeyGroup(Words words, KeyGroup& group) {
+  if (Reason reason = ParseSelector(words[0], group); !reason.empty()) return reason;
+  const std::optional<int64_t> percent = ParsePercent(words[1]);
+  const std::optional<uint64_t> bytes = percent ? 0 : ParseMemory(words[1]);
+  if (!bytes || !std::in_range<int64_t>(*bytes) || percent.value_or(0) < -100)
+    return fmt::format("the cap of '{}' must be a size, a percentage up to 100%, or 0", words[0]);
+  group.cap_bytes = *bytes;
+  group.cap_percent = -percent.value_or(0);
+  for (const GroupPolicy policy :
+       {GroupPolicy::kDefault, GroupPolicy::kEvict, GroupPolicy::kNoEviction}) {
+    group.policy = policy;
+    if (WordIs(words[2], GroupPolicyName(policy))) return {};
+  }
+  return fmt::format("the policy of '{}' must be default, evict or noeviction", words[0]);
+}
+
+std::string CapAndPolicy(const KeyGroup& group) {
+  const std::string cap =
+      group.cap_percent != 0 ? fmt::format("{}%", group.cap_percent) : ShortBytes(group.cap_bytes);
+  return fmt::format("{} {}", cap, GroupPolicyName(group.policy));
 }
 
 }  // namespace
@@ -185,6 +229,47 @@ std::string FormatSave(const Options& options) {
 std::vector<RewriteLine> SaveLines(const Options& options, std::string_view name) {
   const std::string points = FormatSave(options);
   return {{fmt::format("{} {}", name, points.empty() ? "\"\"" : points), true}};
+}
+
+// A later line replaces the group of the same selector, as it would the value of another option.
+Reason SetKeyGroups(Options& options, Words words, bool append) {
+  std::vector<std::string> given(words.begin(), words.end());
+  std::erase(given, "");
+  if (given.size() % 3 != 0) return "each group needs a selector, a cap and a policy";
+  std::vector<KeyGroup> groups;
+  if (append && !given.empty()) groups = options.key_groups;
+  std::set<std::string> named;
+  for (size_t at = 0; at < given.size(); at += 3) {
+    KeyGroup group;
+    if (Reason reason = ParseKeyGroup(Words(given).subspan(at, 3), group); !reason.empty())
+      return reason;
+    const std::string name = group.Name();
+    if (!named.insert(name).second) return fmt::format("'{}' is named twice", name);
+    std::erase_if(groups, [&](const KeyGroup& earlier) { return earlier.Name() == name; });
+    groups.push_back(std::move(group));
+    if (groups.size() > kKeyGroupsMax)
+      return fmt::format("there may be at most {} groups", kKeyGroupsMax);
+  }
+  std::swap(options.key_groups, groups);
+  // Before the start, a later line may still set `databases`.
+  Reason reason = options.has_started ? WhyKeyGroupsAreInvalid(options) : "";
+  if (!reason.empty()) options.key_groups = std::move(groups);
+  return reason;
+}
+
+std::string FormatKeyGroups(const Options& options) {
+  return absl::StrJoin(options.key_groups, " ", [](std::string* out, const KeyGroup& group) {
+    *out += fmt::format("{} {}", group.Name(), CapAndPolicy(group));
+  });
+}
+
+std::vector<RewriteLine> KeyGroupsLines(const Options& options, std::string_view name) {
+  std::vector<RewriteLine> lines;
+  lines.reserve(options.key_groups.size());
+  for (const KeyGroup& group : options.key_groups)
+    lines.push_back(
+        {fmt::format("{} {} {}", name, PlainWord(group.Name()), CapAndPolicy(group)), true});
+  return lines;
 }
 
 Reason SetOutputLimit(Options& options, Words words, bool) {

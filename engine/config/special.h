@@ -31,6 +31,11 @@ std::string FormatSave(const Options& options);
 std::vector<RewriteLine> SaveLines(const Options& options, std::string_view name);
 inline constexpr SpecialKind kSaveForm{SetSave, FormatSave, SaveLines, ""};
 
+Reason SetKeyGroups(Options& options, Words words, bool append);
+std::string FormatKeyGroups(const Options& options);
+std::vector<RewriteLine> KeyGroupsLines(const Options& options, std::string_view name);
+inline constexpr SpecialKind kKeyGroupsForm{SetKeyGroups, FormatKeyGroups, KeyGroupsLines, ""};
+
 Reason SetOutputLimit(Options& options, Words words, bool append);
 std::string FormatOutputLimit(const Options& options);
 std::vector<RewriteLine> OutputLimitLines(const Options& options, std::string_view name);

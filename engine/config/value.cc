@@ -31,14 +31,6 @@ std::optional<int64_t> ParseOctal(const std::string& word) {
   return value;
 }
 
-// "5%" as -5.
-std::optional<int64_t> ParsePercent(std::string_view word) {
-  if (word.size() < 2 || word.back() != '%') return std::nullopt;
-  const std::optional<int64_t> percent = ParseInt64(word.substr(0, word.size() - 1));
-  if (!percent || *percent < 0) return std::nullopt;
-  return -*percent;
-}
-
 template <typename Bound>
 Reason OutOfRange(Bound min, Bound max, Unit unit) {
   if (unit == Unit::kOctal) {

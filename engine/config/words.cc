@@ -7,6 +7,8 @@
 #include "absl/strings/str_split.h"
 #include "engine/base/text.h"
 
+#include "engine/base/number.h"
+
 namespace norn::config {
 
 std::optional<std::vector<std::string>> SplitWords(std::string_view line) {
@@ -18,6 +20,13 @@ std::optional<std::vector<std::string>> SplitWords(std::string_view line) {
 std::vector<std::string> SplitAtBlanks(std::string_view text) {
   if (text.empty()) return {};
   return absl::StrSplit(ToAbsl(text), ' ');
+}
+
+std::optional<int64_t> ParsePercent(std::string_view word) {
+  if (word.size() < 2 || word.back() != '%') return std::nullopt;
+  const std::optional<int64_t> percent = ParseInt64(word.substr(0, word.size() - 1));
+  if (!percent || *percent < 0) return std::nullopt;
+  return -*percent;
 }
 
 std::string ShortBytes(uint64_t bytes) {

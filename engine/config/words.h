@@ -17,6 +17,9 @@ std::optional<std::vector<std::string>> SplitWords(std::string_view line);
 // The pieces between single blanks, empty ones too; none for an empty text.
 std::vector<std::string> SplitAtBlanks(std::string_view text);
 
+// Parses "5%" as -5.
+std::optional<int64_t> ParsePercent(std::string_view word);
+
 // A number of bytes with the largest unit that divides it: 64mb, 1025.
 std::string ShortBytes(uint64_t bytes);
 

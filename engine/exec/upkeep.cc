@@ -5,6 +5,7 @@
 #include "engine/base/knob.h"
 #include "engine/base/plant.h"
 #include "engine/base/work.h"
+#include "engine/exec/memory/memory_budget.h"
 #include "engine/exec/memory/room.h"
 #include "engine/exec/partition/lock_set.h"
 #include "engine/exec/run/runner.h"
@@ -14,7 +15,8 @@ namespace norn {
 namespace {
 
 constexpr Knob kUpkeepSliceUs("upkeep-slice-us", 500);
-constexpr Knob kFreedInSlice("free-slice", 1000);  // allocations
+constexpr Knob kFreedInSlice("free-slice", 1000);       // allocations
+constexpr Knob kCountedInSlice("recount-slice", 1000);  // keys
 
 // After so many lines of a table, expiry decides whether it finds enough to go on.
 constexpr Knob kExpirePassLines("expire-buckets", 512);
@@ -81,14 +83,12 @@ int64_t ExpiryTime(const ExecutorState& state, int64_t now_ms) {
 }
 
 bool MayEvict(const ExecutorState& state) {
-  const config::Options& options = state.options();
-  if (options.maxmemory == 0 || options.maxmemory_policy == config::MaxmemoryPolicy::kNoEviction) {
+  if (!HasDataLimit(state) || ConfiguredPolicyOf(state) == config::MaxmemoryPolicy::kNoEviction)
     return false;
-  }
   if (state.condition.loading || IsPaused(state)) return false;
   if (AwaitsFirstLease(state)) return false;
   if (NORN_PLANTED("replica-evicts")) return true;
-  return !state.condition.replica || !options.replica_ignore_maxmemory;
+  return !state.condition.replica || !state.options().replica_ignore_maxmemory;
 }
 
 }  // namespace
@@ -140,7 +140,7 @@ void Upkeep::CatchUp() {
       // Eviction is not limited to a share of the time, because the node is above maxmemory until
       // it is done.
       if (HasHadItsShare())
-        job = {.partition = job.partition, .evicts = job.evicts, .frees = false};
+        job = {.partition = job.partition, .evicts = job.evicts, .frees = false, .counts = false};
       if (job.done()) continue;
       LockSet lock(state_.env.executor(), state_.partitions);
       if (!lock.TryTake(job.partition)) continue;
@@ -148,7 +148,7 @@ void Upkeep::CatchUp() {
       Runner runner(state_);
       Slice(job, runner);
       runner.TellTrackers({&job.partition, 1}, ClientId{});
-      if (state_.options().maxmemory != 0) ReturnRoom(state_, job.partition);
+      if (HasDataLimit(state_)) ReturnRoom(state_, job.partition);
     }
     std::erase_if(jobs_, [](const Job& job) { return job.done(); });
     // Upkeep never waits for a lock: a script may hold it for seconds, and cron has other duties.
@@ -172,6 +172,7 @@ void Upkeep::Slice(Job& job, Runner& runner) {
   }
   if (job.evicts) Evict(job, runner);
   Free(job);
+  Recount(job);
 }
 
 Duration Upkeep::Charge(Instant began, uint64_t units) {
@@ -274,29 +275,43 @@ void Upkeep::NextDb(Job& job) const {
          .db = (job.db + 1) % state_.keyspaces[job.partition]->databases_used(),
          .dbs_left = job.dbs_left - 1,
          .evicts = job.evicts,
-         .frees = job.frees};
+         .frees = job.frees,
+         .counts = job.counts};
 }
 
 // ---- memory ----
 
-// Evicts what commands have left over, because each may evict only briefly, or because maxmemory
-// was lowered.
+// Evicts what commands have left over, because each may evict only briefly, or because maxmemory or
+// a cap was lowered.
 void Upkeep::Evict(Job& job, Runner& runner) {
   job.evicts = false;
   if (!MayEvict(state_)) {
-    state_.eviction_ceiling = 0;
+    state_.eviction.ceiling = 0;
     return;
   }
   TakeBackRoom(state_, job.partition);  // client buffers may have grown unasked
-  if (nothing_to_evict_) return;
+  const bool serves_caps = state_.has_caps && !state_.condition.replica;
+  const bool serves_node = state_.options().maxmemory != 0 && !nothing_to_evict_;
+  if (!serves_caps && !serves_node) return;
   const Instant began = state_.env.clock().Now();
-  const Room room = MakeRoom(state_, runner, {&job.partition, 1}, UpkeepSlice(), RoomFor::kUpkeep);
+  const std::span<const uint32_t> held(&job.partition, 1);
+  Room room;
+  if (serves_caps) {
+    room = MakeRoomInGroups(state_, runner, held, ~full_groups_, UpkeepSlice(), RoomFor::kUpkeep);
+    full_groups_ |= room.full_groups;
+  }
+  // Groups above their caps give up their keys before the others do.
+  if (serves_node && room.outcome != Room::kBehind) {
+    const uint64_t units = room.units;
+    room = MakeRoom(state_, runner, held, UpkeepSlice(), RoomFor::kUpkeep);
+    room.units += units;
+    nothing_to_evict_ = room.outcome == Room::kFull;
+  }
   runner.Settle();
   Charge(began, room.units);
   job.evicts = room.outcome == Room::kBehind;
   // A slice that ended at a locked partition was short, but the next attempt must follow a pause.
   if (job.evicts) unyielded_ = std::max(unyielded_, UpkeepSlice());
-  nothing_to_evict_ = room.outcome == Room::kFull;
 }
 
 void Upkeep::Free(Job& job) {
@@ -308,13 +323,23 @@ void Upkeep::Free(Job& job) {
   spent_ = spent_ + Charge(began, kFreedInSlice.value());
 }
 
+void Upkeep::Recount(Job& job) {
+  Keyspace& keyspace = *state_.keyspaces[job.partition];
+  job.counts = false;
+  if (!keyspace.IsRecounting()) return;
+  const Instant began = state_.env.clock().Now();
+  job.counts = !keyspace.RecountSome(kCountedInSlice.value());
+  NoteWork(kCountedInSlice.value());
+  spent_ = spent_ + Charge(began, kCountedInSlice.value());
+}
+
 void FreeAllDeleted(ExecutorState& state) {
   for (uint32_t partition = 0; partition < state.shard_count; ++partition) {
     for (bool done = false; !done; state.env.executor().Yield()) {
       LockSet lock(state.env.executor(), state.partitions);
       lock.Collect({partition});
       done = state.keyspaces[partition]->ReclaimSome(kFreedInSlice.value());
-      if (state.options().maxmemory != 0) ReturnRoom(state, partition);
+      if (HasDataLimit(state)) ReturnRoom(state, partition);
     }
   }
 }

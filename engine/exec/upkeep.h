@@ -1,7 +1,8 @@
 #pragma once
 // Upkeep: the background work on keys. It deletes expired keys and fields, evicts keys down to
-// maxmemory, and frees deleted values. It works in slices of about half a millisecond, each under
-// the lock of one partition. Clients run between two slices.
+// maxmemory and to the caps of key groups, frees deleted values, and counts keys for new groups. It
+// works in slices of about half a millisecond, each under the lock of one partition. Clients run
+// between two slices.
 //
 // A slice costs its time or its units of work (engine/base/work.h), whichever is more, because
 // simulated time stands still during work.
@@ -56,8 +57,9 @@ class Upkeep {
     bool fields_done = false;
     bool evicts = true;
     bool frees = true;
+    bool counts = true;
 
-    bool done() const { return dbs_left == 0 && !evicts && !frees; }
+    bool done() const { return dbs_left == 0 && !evicts && !frees && !counts; }
   };
 
   void Slice(Job& job, Runner& runner);
@@ -70,6 +72,7 @@ class Upkeep {
   void NextDb(Job& job) const;
   void Evict(Job& job, Runner& runner);
   void Free(Job& job);
+  void Recount(Job& job);
   // Counts the work that was done since `began`; returns its cost.
   Duration Charge(Instant began, uint64_t units);
 
@@ -78,12 +81,13 @@ class Upkeep {
   const uint64_t round_;
   const Instant until_;
   std::vector<Job> jobs_;
-  Duration spent_;      // on expiry and freeing
+  Duration spent_;      // on expiry, freeing and counting
   Duration expiring_;   // of spent_, on expiry
   Duration fruitless_;  // of expiring_, beyond what its deletions are worth
   Duration unyielded_;  // on everything, since the last yield
   Duration longest_expiry_;
   bool nothing_to_evict_ = false;
+  GroupSet full_groups_ = 0;  // at their caps with nothing to evict
 };
 
 // Frees the deleted values of all partitions that no snapshot needs, in slices. Requires that no

@@ -35,7 +35,7 @@ constexpr ReachRow kReachRows[] = {
     {Reach::kNodes, "acl|log acl|save bgrewriteaof bgsave client|kill client|list client|pause client|unblock client|unpause"},
     {Reach::kNodes, "cluster|countkeysinslot cluster|getkeysinslot commandlog|get commandlog|len commandlog|reset config|resetstat"},
     {Reach::kNodes, "config|rewrite ft.config ft.cursor function|kill function|stats lastsave latency|reset memory|purge save"},
-    {Reach::kNodes, "hotkeys|get hotkeys|reset script|kill slowlog|get slowlog|len slowlog|reset"},
+    {Reach::kNodes, "hotkeys|get hotkeys|reset memory|groups memory|prefixes script|kill slowlog|get slowlog|len slowlog|reset"},
     {Reach::kVirtual, "asking readonly readwrite role cluster|info cluster|myid cluster|myshardid cluster|nodes cluster|replicas"},
     {Reach::kVirtual, "cluster|shards cluster|slaves cluster|slots"},
     {Reach::kOneShard, "swapdb", "the shards cannot swap at one moment"},

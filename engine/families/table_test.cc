@@ -119,6 +119,8 @@ TEST(Table, EveryRowAgreesWithTheFacts) {
                                             "hotkeys|get",
                                             "hotkeys|help",
                                             "hotkeys|reset",
+                                            "memory|groups",
+                                            "memory|prefixes",
                                             "snapshot"};
   size_t of_the_core = 0;  // the names of others have a dot
   for (uint32_t id = 0; id < CommandIdCount(); ++id) {

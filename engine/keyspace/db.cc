@@ -32,6 +32,7 @@ void ZeroFrom(std::span<char> bytes, size_t from) {
 Db::Db(Keyspace& keyspace, DbIndex index)
     : keyspace_(&keyspace), index_(index), contents_(keyspace.hash_seed(), keyspace.slot_share()) {
   contents_.cold_store = keyspace.cold_store();
+  AdoptGroups();
 }
 
 Db::~Db() = default;
@@ -76,6 +77,8 @@ EntryRef Db::FindForWrite(const Key& key, const Moment& moment) {
 EntryRef Db::FindKey(const Key& key, const Moment& moment) {
   const EntryRef ref = Lookup(key, moment);
   KeyspaceStats& stats = keyspace_->stats();
+  if (contents_.groups != nullptr && moment.count) [[unlikely]]
+    ++(CountersOf(key).*(ref ? &GroupCounters::hits : &GroupCounters::misses));
   if (!ref) {
     stats.misses += moment.count ? 1 : 0;
     if (moment.count) {
@@ -145,7 +148,7 @@ void Db::Remove(EntryRef ref, Table table) {
   }
   Reindex(entry->key(), FieldExpiryOf(*entry), kNoDeadline);
   DropOutside(entry);
-  EntryBuilder::FreeShell(contents_.pool, entry);
+  contents_.FreeEntry(entry);
 }
 
 void Db::ReindexChanged(std::string_view key, int64_t before_ms, int64_t after_ms) {
@@ -197,6 +200,7 @@ void Db::Erase(const Key& key, EntryRef found) {
 
 void Db::Evict(const Key& key, EntryRef found) {
   ++keyspace_->stats().evicted_keys;
+  if (contents_.groups != nullptr) ++CountersOf(key).evicted_keys;
   keyspace_->NoteKeyChange(index_, key.bytes);
   keyspace_->RecordDeletion(index_, keyspace_->deletion_words().evicted, key.bytes);
   keyspace_->events().Add(config::kNotifyEvicted, "evicted", index_, key.bytes);
@@ -221,6 +225,8 @@ Entry* Db::Rebuild(EntryRef found, const ValueView& value, int64_t deadline_ms) 
   Entry* old = found.entry_;
   Entry* entry = EntryBuilder::New(contents_.pool, old->key(), deadline_ms, old->access(), value);
   contents_.tables.Replace(*old, found.at_, entry, entry->has_deadline());
+  if (contents_.groups != nullptr) [[unlikely]]
+    contents_.groups->ReplaceEntry(*old, *entry);
   EntryBuilder::FreeShell(contents_.pool, old);
   return entry;
 }
@@ -234,6 +240,8 @@ void Db::Store(const Key& key, EntryRef found, const ValueView& value, int64_t d
     Entry* entry = EntryBuilder::New(contents_.pool, key.bytes, deadline_ms, access, value);
     if (IsCountedApart(*entry)) contents_.AddOutside(*entry);
     contents_.tables.Insert(entry, key, entry->has_deadline());
+    if (contents_.groups != nullptr) [[unlikely]]
+      contents_.groups->AddEntry(*entry, key);
     Reindex(key.bytes, kNoDeadline, FieldExpiryOf(*entry));
     keyspace_->events().Add(config::kNotifyNew, "new", index_, key.bytes);
     return;
@@ -473,11 +481,11 @@ void Db::ChangeObject(EntryRef found, absl::FunctionRef<void(Object&)> change) {
   const int64_t field_expiry_ms = FieldExpiryOf(*found);
   const bool is_named = found->type() == ValueType::kNamed;
   if (is_named) contents_.named_sums.Remove(object.Sums());
-  contents_.outside_bytes -= object.UsedBytes();
+  const size_t bytes_before = object.UsedBytes();
   if (contents_.cold_store != nullptr) contents_.RemoveColdOrMovable(*found);
   change(object);
   if (contents_.cold_store != nullptr) contents_.AddColdOrMovable(*found);
-  contents_.outside_bytes += object.UsedBytes();
+  contents_.NoteResized(*found, bytes_before);
   if (is_named) contents_.named_sums.Add(object.Sums());
   Reindex(found->key(), field_expiry_ms, FieldExpiryOf(*found));
 }
@@ -512,7 +520,7 @@ DetachedValue Db::Take(const Key& key, EntryRef found) {
   contents_.RemoveOutside(*found);
   keyspace_->BeforeKeyCountChange();
   contents_.tables.Erase(*found, found.at_);
-  EntryBuilder::FreeShell(contents_.pool, found.entry_);
+  contents_.FreeEntry(found.entry_);
   return value;
 }
 
@@ -576,6 +584,7 @@ void Db::Clear(Free when) {
   keyspace_->stats().changes += Size();
   keyspace_->BeforeKeyCountChange();
   DbContents old(std::move(contents_));
+  if (contents_.groups != nullptr) contents_.groups->Restart();
   old.held = &keyspace_->held();
   expire_walk_ = {};
   expiry_ = {};
@@ -622,6 +631,7 @@ size_t Db::ClearSlot(SlotId slot, Free when) {
   keyspace_->stats().changes += keys;
   keyspace_->BeforeKeyCountChange();
   contents_.tables.slots()->Detach(slot);
+  if (contents_.groups != nullptr) contents_.groups->OnSlotCleared();
   if (when == Free::kNow) ReclaimSome(SIZE_MAX);
   return keys;
 }
@@ -634,7 +644,7 @@ bool Db::ReclaimSome(size_t effort) {
     Reindex(entry.key(), FieldExpiryOf(entry), kNoDeadline);
     contents_.RemoveOutside(entry);
     FreeOutside(&entry);
-    EntryBuilder::FreeShell(contents_.pool, &entry);
+    contents_.FreeEntry(&entry);
   });
 }
 

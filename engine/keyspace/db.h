@@ -276,6 +276,27 @@ class Db {
   // Frees about `effort` entries of slots cleared; true when nothing is left that may be freed now.
   bool ReclaimSome(size_t effort);
 
+  // ---- key groups (db_groups.cc); any set but kAllGroups requires that the keyspace has groups ----
+  // Returns the number of keys, or of keys with a TTL, in these groups. While keys are being counted
+  // again, that is an upper bound.
+  size_t CountInGroups(GroupSet groups, bool volatile_only) const {
+    if (groups != kAllGroups) return CountInSomeGroups(groups, volatile_only);
+    return volatile_only ? DeadlineCount() : Size();
+  }
+  // As SampleMany, for the keys of these groups (group_sampler.h). Returns how many entries it has
+  // read.
+  template <typename Visit>
+  size_t SampleGroups(Prng& prng, GroupSet groups, bool volatile_only, size_t count,
+                      const Visit& visit) {
+    if (groups != kAllGroups) return SampleSomeGroups(prng, groups, volatile_only, count, visit);
+    size_t read = 0;
+    SampleMany(prng, volatile_only, count, [&](const Entry& entry) {
+      ++read;
+      visit(entry);
+    });
+    return read;
+  }
+
   // ---- accounting ----
   uint64_t UsedBytes() const { return contents_.UsedBytes(); }  // entries, outside values, table
   uint64_t OverheadBytes() const { return contents_.tables.UsedBytes(); }    // the tables' part
@@ -301,6 +322,13 @@ class Db {
   friend class Defragmenter;
   friend class Keyspace;
 
+  // Makes the counts follow the keyspace's groups.
+  void AdoptGroups();
+  // These three require that the keyspace has groups.
+  GroupCounters& CountersOf(const Key& key);
+  size_t CountInSomeGroups(GroupSet groups, bool volatile_only) const;
+  size_t SampleSomeGroups(Prng& prng, GroupSet groups, bool volatile_only, size_t count,
+                          absl::FunctionRef<void(const Entry&)> visit);
   ExpiryForecast::Version ExpiryVersion() const;
   EntryRef Lookup(const Key& key, const Moment& moment);
   // Notes that a command needs the value of `found`, which may be empty, and reads it if it is cold.

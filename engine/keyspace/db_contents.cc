@@ -112,6 +112,7 @@ void DbContents::CheckInvariants(absl::FunctionRef<Key(std::string_view)> make_k
   CHECK(deadlines == tables.marked_size());
   CHECK(timed == field_expiry.size());
   field_expiry.CheckInvariants();
+  if (groups != nullptr) groups->CheckInvariants();
 }
 
 }  // namespace norn

@@ -3,6 +3,7 @@
 
 #include <cstddef>
 #include <cstdint>
+#include <memory>
 #include <optional>
 #include <utility>
 #include <vector>
@@ -15,6 +16,7 @@
 #include "engine/keyspace/entry_pool.h"
 #include "engine/keyspace/entry_tables.h"
 #include "engine/keyspace/field_expiry_index.h"
+#include "engine/keyspace/group_counts.h"
 #include "engine/keyspace/held_values.h"
 #include "engine/keyspace/label_index.h"
 #include "engine/keyspace/object_sums.h"
@@ -70,7 +72,7 @@ struct DbContents {
 
   DbContents(uint64_t hash_seed, const std::optional<SlotShare>& share)
       : tables(hash_seed, share), labels(hash_seed) {}
-  // Leaves `other` empty and fit for use.
+  // Leaves `other` empty and fit for use. It keeps `groups`, which must then be restarted.
   DbContents(DbContents&& other) noexcept
       : pool(std::move(other.pool)),
         tables(std::move(other.tables)),
@@ -85,11 +87,14 @@ struct DbContents {
         cold_store(other.cold_store),
         cold(std::exchange(other.cold, {})) {}
   DbContents& operator=(DbContents&&) = delete;
-  ~DbContents() { FreeSome(SIZE_MAX); }
+  ~DbContents() {
+    groups.reset();
+    FreeSome(SIZE_MAX);
+  }
 
   uint64_t UsedBytes() const {
     return pool.UsedBytes() + outside_bytes + field_expiry.UsedBytes() + labels.UsedBytes() +
-           tables.UsedBytes();
+           tables.UsedBytes() + (groups == nullptr ? 0 : groups->UsedBytes());
   }
 
   // Account for a value that enters or leaves. One that has left cannot be read any more.
@@ -99,6 +104,8 @@ struct DbContents {
     if (entry.encoding() < Encoding::kOutside) return;
     outside_bytes += entry.OutsideBytes();
     ++outside_count;
+    if (groups != nullptr) [[unlikely]]
+      groups->AddValue(entry);
     if (cold_store != nullptr) AddColdOrMovable(entry);
     if (entry.type() != ValueType::kNamed) return;
     named_sums.Add(SumsOf(entry));
@@ -110,12 +117,27 @@ struct DbContents {
     if (entry.encoding() < Encoding::kOutside) return;
     outside_bytes -= entry.OutsideBytes();
     --outside_count;
+    if (groups != nullptr) [[unlikely]]
+      groups->RemoveValue(entry);
     if (cold_store != nullptr) RemoveColdOrMovable(entry);
     if (entry.type() != ValueType::kNamed) return;
     named_sums.Remove(SumsOf(entry));
     if (!entry.IsCold()) labels.Remove(entry);
   }
-  // The part of those two that an object's change in place also needs. Require cold_store.
+  // Accounts for an object that has changed in place, and took `bytes_before`.
+  void NoteResized(const Entry& entry, size_t bytes_before) {
+    const size_t change = entry.object()->UsedBytes() - bytes_before;
+    outside_bytes += change;
+    if (groups != nullptr) [[unlikely]]
+      groups->AddValueBytes(entry, static_cast<int64_t>(change));
+  }
+  // Frees an entry that has left the tables, without its outside value.
+  void FreeEntry(Entry* entry) {
+    if (groups != nullptr) [[unlikely]]
+      groups->RemoveEntry(*entry);
+    EntryBuilder::FreeShell(pool, entry);
+  }
+  // The part of AddOutside and RemoveOutside that an object's change in place also needs. Require cold_store.
   void AddColdOrMovable(const Entry& entry);
   void RemoveColdOrMovable(const Entry& entry);
 
@@ -128,6 +150,7 @@ struct DbContents {
 
   EntryPool pool;
   EntryTables tables;
+  std::unique_ptr<GroupCounts> groups;  // null without key-groups
   uint64_t outside_bytes = 0;
   uint64_t outside_count = 0;
   // One item for each hash with field TTLs, also for those of a cleared slot until they are freed.

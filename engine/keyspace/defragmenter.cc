@@ -88,9 +88,9 @@ void Defragmenter::MoveObjectItself(Db& db, Entry& entry) {
       contents.cold_store == nullptr ? Movable() : contents.cold_store->MovableOutside(entry);
   std::unique_ptr<Object> moved = old->Moved(mover_);
   if (moved == nullptr) return static_cast<void>(old.release());
-  contents.outside_bytes += moved->UsedBytes() - used_bytes;
   contents.cold.movable.Remove(movable);
   EntryBuilder::SetWord(&entry, reinterpret_cast<uint64_t>(moved.release()));
+  contents.NoteResized(entry, used_bytes);
   if (contents.cold_store != nullptr) contents.AddColdOrMovable(entry);
   if (entry.type() != ValueType::kNamed) return;
   contents.named_sums.Remove(sums);

@@ -29,6 +29,8 @@ constexpr int64_t kCountsAgeMaxMs = 100;
 constexpr size_t kCountsPerTurnover = 32;
 // With more keys than this, a key enters the pool twice so rarely that looking for it costs more.
 constexpr size_t kRepeatingKeysMax = 64 * EvictionPool::kSize;
+// E5. These reads take about as long as a command may evict by default.
+constexpr size_t kGroupReadsMax = 4096;
 
 bool IsAdaptive(EvictionPolicy policy) {
   return policy == EvictionPolicy::kAllkeysAdaptive || policy == EvictionPolicy::kVolatileAdaptive;
@@ -51,9 +53,8 @@ size_t SamplesPerVisit(const EvictionRequest& request) {
   return IsRandom(request.policy) ? 1 : kEvictionsPerVisit * SamplesPerEviction(request);
 }
 
-size_t CountEvictableIn(const Db* db, bool volatile_only) {
-  if (db == nullptr) return 0;
-  return volatile_only ? db->DeadlineCount() : db->Size();
+size_t CountEvictableIn(const Db* db, bool volatile_only, GroupSet groups) {
+  return db == nullptr ? 0 : db->CountInGroups(groups, volatile_only);
 }
 
 // Another thread may have read the clock later, so a use up to a minute ahead counts as one of now.
@@ -103,6 +104,7 @@ struct Evictor::State {
   // The settings for which the pool and the weights were made.
   EvictionPolicy policy = EvictionPolicy::kNoEviction;
   size_t samples = 0;
+  GroupSet groups = kAllGroups;
 
   PartitionWeights weights;
   int64_t weights_read_ms = 0;
@@ -139,19 +141,29 @@ class Evictor::Search {
     RefreshWeights();
     if (IsRandom(request_.policy)) {
       VisitPartitions([this] { return result_.evicted == 0; });
-      return result_;
+    } else {
+      EvictBest();
     }
+    result_.gave_up = result_.evicted == 0 && !MayRead();
+    return result_;
+  }
+
+ private:
+  void EvictBest() {
     while (result_.evicted == 0 && !result_.deferred) {
       VisitPartitions([this] { return NeedsSamples(); });
       if (pool_.empty() || result_.deferred) break;
       EvictBestInReach();
     }
-    return result_;
   }
 
- private:
+  bool SelectsGroups() const { return request_.groups != kAllGroups; }
+  bool MayRead() const { return !SelectsGroups() || result_.sampled < kGroupReadsMax; }  // E5
+
   void RefreshWeights() {
-    if (state_.policy != request_.policy || state_.samples != request_.samples) {
+    if (state_.policy != request_.policy || state_.samples != request_.samples ||
+        state_.groups != request_.groups) {
+      state_.groups = request_.groups;
       state_.policy = request_.policy;
       state_.samples = request_.samples;
       state_.evictions_until_read = 0;
@@ -177,7 +189,8 @@ class Evictor::Search {
   // out of date, so it goes on through all partitions.
   template <typename Wanted>
   void VisitPartitions(const Wanted& wanted) {
-    for (int draws = 0; draws < kDrawsMax && state_.weights.keys() > 0 && wanted(); ++draws) {
+    for (int draws = 0; draws < kDrawsMax && state_.weights.keys() > 0 && wanted() && MayRead();
+         ++draws) {
       const uint32_t partition =
           draws == 0 && state_.awaited ? *state_.awaited : state_.weights.Draw(prng_);
       if (!Visit(partition, 1) && Defer(partition)) return;
@@ -185,7 +198,7 @@ class Evictor::Search {
     if (HasFound()) return;
     const uint32_t count = source_.Count();
     const auto first = static_cast<uint32_t>(prng_.Below(count));
-    for (uint32_t i = 0; i < count && !HasFound(); ++i) {
+    for (uint32_t i = 0; i < count && !HasFound() && MayRead(); ++i) {
       Visit((first + i) % count, kHiddenAttemptsMax);
     }
     state_.evictions_until_read = 0;
@@ -227,11 +240,11 @@ class Evictor::Search {
   bool Visit(uint32_t partition, int attempts) {
     Keyspace* const keyspace = Enter(partition);
     if (keyspace == nullptr) return false;
-    const size_t keys = CountEvictable(*keyspace, request_.policy);
+    const size_t keys = CountEvictable(*keyspace, request_.policy, request_.groups);
     const size_t per_visit = SamplesPerVisit(request_);
     for (size_t tried = 0; tried < static_cast<size_t>(attempts) && keys > 0; ++tried) {
       SampleDatabases(*keyspace, partition, keys);
-      if (HasFound() || (per_visit >= keys && !IsRandom(request_.policy))) break;
+      if (HasFound() || !MayRead() || (per_visit >= keys && !IsRandom(request_.policy))) break;
     }
     source_.Leave(partition, result_.evicted > 0);
     return true;
@@ -243,7 +256,7 @@ class Evictor::Search {
     uint64_t remainder = prng_.Below(keys);
     for (uint32_t i = 0; i < keyspace.databases_used(); ++i) {
       Db* const db = keyspace.FindDb({i});
-      remainder += CountEvictableIn(db, volatile_only_) * samples;
+      remainder += CountEvictableIn(db, volatile_only_, request_.groups) * samples;
       if (remainder < keys) continue;
       if (IsRandom(request_.policy)) {
         EvictAny(keyspace, *db);
@@ -254,14 +267,20 @@ class Evictor::Search {
     }
   }
 
-  void Sample(const Keyspace& keyspace, uint32_t partition, const Db& db, size_t count) {
+  // Replaces state_.sampled by about `count` evictable entries.
+  void DrawEntries(Db& db, size_t count) {
     std::vector<ScoredEntry>& sampled = state_.sampled;
     sampled.clear();
-    db.SampleMany(prng_, volatile_only_, count, [&](const Entry& entry) {
+    const auto add = [&](const Entry& entry) {
       Prefetch(&entry);
       sampled.push_back({.entry = &entry});
-    });
-    result_.sampled += sampled.size();
+    };
+    result_.sampled += db.SampleGroups(prng_, request_.groups, volatile_only_, count, add);
+  }
+
+  void Sample(const Keyspace& keyspace, uint32_t partition, Db& db, size_t count) {
+    DrawEntries(db, count);
+    std::vector<ScoredEntry>& sampled = state_.sampled;
     if (keyspace.hides_some() || request_.spared != nullptr) {
       std::erase_if(sampled, [&](ScoredEntry one) { return IsExempt(keyspace, *one.entry); });
     }
@@ -364,14 +383,30 @@ class Evictor::Search {
     const EntryRef found = db->FindByHash(candidate.slot, candidate.hash);
     if (!found || (volatile_only_ && !found->has_deadline())) return;
     if (StampOf(*found) != candidate.stamp) return;  // E3
-    if (IsExempt(keyspace, *found)) return;
+    if (IsExempt(keyspace, *found) || !IsOfWantedGroup(keyspace, *db, *found)) return;
     Delete(keyspace, *db, found, {.bytes = {}, .hash = candidate.hash, .slot = candidate.slot});
   }
 
+  // E5. A candidate may have changed its group since it was sampled, by SWAPDB or by new groups.
+  bool IsOfWantedGroup(const Keyspace& keyspace, const Db& db, const Entry& entry) const {
+    return !SelectsGroups() ||
+           (request_.groups & BitOfIndex(keyspace.groups()->GroupOf(db.index(), entry.key()))) != 0;
+  }
+
+  // Returns an empty ref if it has found no key of the wanted groups.
+  EntryRef DrawAny(const Keyspace& keyspace, Db& db) {
+    if (!SelectsGroups()) return db.Sample(prng_, volatile_only_);
+    DrawEntries(db, 1);
+    const std::vector<ScoredEntry>& sampled = state_.sampled;
+    if (sampled.empty()) return {};
+    return db.Peek(keyspace.MakeKey(sampled[prng_.Below(sampled.size())].entry->key()));
+  }
+
   void EvictAny(Keyspace& keyspace, Db& db) {
-    const EntryRef found = db.Sample(prng_, volatile_only_);
-    CHECK(found);
-    if (!IsExempt(keyspace, *found)) Delete(keyspace, db, found, keyspace.MakeKey(found->key()));
+    const EntryRef found = DrawAny(keyspace, db);
+    CHECK(found || SelectsGroups());
+    if (found && !IsExempt(keyspace, *found))
+      Delete(keyspace, db, found, keyspace.MakeKey(found->key()));
   }
 
   // Takes only the hash and the slot from `key`.
@@ -407,12 +442,12 @@ bool VolatileOnly(EvictionPolicy policy) {
          policy == EvictionPolicy::kVolatileAdaptive;
 }
 
-size_t CountEvictable(const Keyspace& keyspace, EvictionPolicy policy) {
+size_t CountEvictable(const Keyspace& keyspace, EvictionPolicy policy, GroupSet groups) {
   if (policy == EvictionPolicy::kNoEviction) return 0;
   const bool volatile_only = VolatileOnly(policy);
   size_t count = 0;
   for (uint32_t i = 0; i < keyspace.databases_used(); ++i) {
-    count += CountEvictableIn(keyspace.FindDb({i}), volatile_only);
+    count += CountEvictableIn(keyspace.FindDb({i}), volatile_only, groups);
   }
   return count;
 }

@@ -12,6 +12,8 @@
 //       sampled is not evicted.
 //   E4  A call that needs a locked partition evicts nothing, and the next call begins with that
 //       partition. Locked partitions are skipped only after EvictionRequest::patience_ms.
+//   E5  A call for some key groups evicts only their keys, and stops sampling after a fixed number of
+//       reads. Their chances (E1) are only as even as group_sampler.h makes them.
 //
 // Deterministic for a given generator. Belongs to one executor, and never parks.
 
@@ -22,6 +24,7 @@
 
 #include "engine/base/ids.h"
 #include "engine/base/prng.h"
+#include "engine/keyspace/key_groups.h"
 
 namespace norn {
 
@@ -44,8 +47,9 @@ enum class EvictionPolicy : uint8_t {
 // Tells whether the policy evicts only keys with a TTL.
 bool VolatileOnly(EvictionPolicy policy);
 
-// Returns the number of keys that the policy may evict, including those of hidden slots.
-size_t CountEvictable(const Keyspace& keyspace, EvictionPolicy policy);
+// Returns the number of keys of `groups` that the policy may evict, including those of hidden slots.
+size_t CountEvictable(const Keyspace& keyspace, EvictionPolicy policy,
+                      GroupSet groups = kAllGroups);
 
 // The partitions of a node. An evictor enters one at a time.
 class EvictionSource {
@@ -70,6 +74,7 @@ struct EvictionRequest {
   // How long calls may evict nothing because one partition stays locked (E4).
   int64_t patience_ms = 0;
   const SparedKeys* spared = nullptr;  // never evicted
+  GroupSet groups = kAllGroups;  // E5; any other value requires that the keyspaces have groups
 };
 
 struct Eviction {
@@ -78,6 +83,7 @@ struct Eviction {
   size_t sampled = 0;        // keys
   bool missed_some = false;  // a partition was locked
   bool deferred = false;     // nothing was evicted, by E4
+  bool gave_up = false;      // nothing was evicted, but a later call may find a key (E5)
   // The last evicted key. The view is valid until the evictor's next call.
   DbIndex db;
   std::string_view key;

@@ -103,6 +103,7 @@ void Keyspace::Adopt(Keyspace& staged) {
     first_db_ = dbs_[0].get();
     staged.first_db_ = staged.dbs_[0].get();
     dbs_[i]->keyspace_ = this;
+    dbs_[i]->AdoptGroups();
     dbs_[i]->expiry_.DiscardPass();
     databases_used_ = std::max(databases_used_, i + 1);
   }

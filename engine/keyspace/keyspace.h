@@ -3,6 +3,7 @@
 //
 // Runs under the shard's token; never parks; no locks.
 
+#include <array>
 #include <cstddef>
 #include <cstdint>
 #include <functional>
@@ -26,6 +27,7 @@
 #include "engine/keyspace/effect_log.h"
 #include "engine/keyspace/held_values.h"
 #include "engine/keyspace/key_events.h"
+#include "engine/keyspace/key_groups.h"
 #include "engine/keyspace/key_waits.h"
 #include "engine/keyspace/late_values.h"
 #include "engine/keyspace/open_reads.h"
@@ -208,6 +210,20 @@ class Keyspace {
   // Changes whenever a database gets the entries of another one.
   uint64_t dataset_version() const { return dataset_version_; }
 
+  // ---- key groups (db_groups.cc) ----
+  // Null: key-groups is empty.
+  const KeyGroups* groups() const { return groups_.get(); }
+  // Groups that keep their name keep their counters. New prefixes start a recount.
+  void set_groups(std::shared_ptr<const KeyGroups> groups);
+  // Both are by group.
+  std::span<GroupCounters> group_counters() { return group_counters_; }
+  std::span<const GroupCounters> group_counters() const { return group_counters_; }
+  // Returns the keys that are counted so far, by group. Requires groups().
+  std::array<KeySums, KeyGroups::kSizeMax> SumGroups() const;
+  bool IsRecounting() const;
+  // Counts about `keys` keys; true when nothing is left that can be counted now. Requires groups().
+  bool RecountSome(size_t keys);
+
   // ---- memory ----
   uint64_t UsedBytes() const;  // keys, values, tables, tracked keys, and what awaits ReclaimSome
   CompressedSums Compressed() const;  // of all databases
@@ -269,6 +285,8 @@ class Keyspace {
   std::vector<bool> hidden_slots_;
   std::set<SlotId> duplicated_slots_;
   std::unique_ptr<SnapshotVisit> snapshot_visit_;
+  std::shared_ptr<const KeyGroups> groups_;
+  std::vector<GroupCounters> group_counters_;
   std::vector<std::unique_ptr<Db>> dbs_;
   EvictedKeys evicted_keys_;
   ColdStore* const cold_store_;

@@ -198,7 +198,7 @@ Duration ActiveDefrag::WalkShard(ExecutorState& state, uint32_t shard, int64_t p
     if (walk.MayStep()) {
       waits = 0;
       done = RunSlice(state, walk, mover);
-      if (state.options().maxmemory != 0) ReturnRoom(state, shard);
+      if (HasDataLimit(state)) ReturnRoom(state, shard);
       const Duration took = env_.clock().Now() - began;
       worked = worked + took;
       // Writes that wait for this pass need no share of the time.

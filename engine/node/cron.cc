@@ -47,7 +47,13 @@ bool HasWorkLeft(const Keyspace& keyspace) {
     const Db* const db = keyspace.FindDb(DbIndex{i});
     if (db != nullptr && db->compacting()) return true;
   }
-  return keyspace.HasDeleted();
+  return keyspace.HasDeleted() || keyspace.IsRecounting();
+}
+
+// Hot copies are read without a lock, so their hits reach the counters of some partition only now.
+void PassOnCopyHits(ExecutorState& state, Keyspace& keyspace) {
+  for (size_t group = 0; group < state.group_states.size(); ++group)
+    keyspace.group_counters()[group].hits += std::exchange(state.group_states[group].copy_hits, 0);
 }
 
 }  // namespace
@@ -107,7 +113,7 @@ Instant Cron::IdleUntil(Instant next_tick) {
   const Instant now = env_.clock().Now();
   ExecutorState& state = state_;
   const bool has_work = !parts_.statistics.IsIdle(state) || !parts_.balancer.IsIdle(state) ||
-                        clients_.Count().polled != 0 || state.eviction_ceiling != 0 ||
+                        clients_.Count().polled != 0 || state.eviction.ceiling != 0 ||
                         state.PauseInForce().mode != PauseMode::kNone ||
                         parts_.tracking_limit.Excess(tracked_keys_) != 0 ||
                         std::ranges::any_of(kept_, &KeptShard::wants_visit);
@@ -176,7 +182,7 @@ bool Cron::TriageUsedPartitions(int64_t now_ms) {
              HasWorkLeft(keyspace);
     };
     const bool is_urgent = keyspace.tracking().keys() > kept.tracked_keys ||
-                           keyspace.has_tracked_changes() ||
+                           keyspace.has_tracked_changes() || keyspace.IsRecounting() ||
                            (keyspace.stats().changes != kept.changes && has_urgent_writes());
     UseWatch& uses = partition.lock().uses();
     if (!is_urgent) {
@@ -265,7 +271,8 @@ void Cron::KeepShard(uint32_t shard, Upkeep& upkeep, bool expires, size_t* track
   for (uint32_t i = 0; i < keyspace.databases_used(); ++i) {
     if (Db* db = keyspace.FindDb(DbIndex{i}); db != nullptr) db->CompactSome(kCompactSegments);
   }
-  if (state_.options().maxmemory != 0 || state_.budget.on()) ReturnRoom(state_, shard);
+  PassOnCopyHits(state_, keyspace);
+  if (HasDataLimit(state_) || state_.budget.on()) ReturnRoom(state_, shard);
 }
 
 // Valkey: what replicas have not taken yet does not count, or evicting, which tells them of more, would go on for ever.

@@ -30,6 +30,7 @@
 #include "engine/node/active_defrag.h"
 #include "engine/node/condition_publisher.h"
 #include "engine/node/cron.h"
+#include "engine/node/node_key_reports.h"
 
 namespace norn {
 namespace {
@@ -67,14 +68,17 @@ compression::CompressionPolicy CompressionPolicyOf(const config::Options& option
 
 // What each keyspace keeps of the options.
 struct KeyspaceSettings {
-  KeyspaceSettings(const config::Options& options, compression::ValueCompressor& compressor)
-      : access(AccessPolicyOf(options)),
+  KeyspaceSettings(const config::Options& options, compression::ValueCompressor& compressor,
+                   std::shared_ptr<const KeyGroups> key_groups)
+      : groups(std::move(key_groups)),
+        access(AccessPolicyOf(options)),
         compression(CompressionPolicyOf(options, compressor)),
         deletion_words{.expired = DeletionWord(options.lazyfree_lazy_expire),
                        .evicted = DeletionWord(options.lazyfree_lazy_eviction)},
         wanted_events(options.notify_keyspace_events) {}
 
   void ApplyTo(Keyspace& keyspace) const {
+    keyspace.set_groups(groups);
     keyspace.set_access_policy(access);
     keyspace.set_compression(compression);
     keyspace.set_deletion_words(deletion_words);
@@ -83,6 +87,7 @@ struct KeyspaceSettings {
 
   bool operator==(const KeyspaceSettings&) const = default;
 
+  std::shared_ptr<const KeyGroups> groups;
   AccessPolicy access;
   compression::CompressionPolicy compression;
   Keyspace::DeletionWords deletion_words;
@@ -116,12 +121,13 @@ Node::Node(env::Env& env, config::Config config, HostFacts host)
   config::Settle(config.options);
   config.options.has_started = true;
   const KeyMap key_map = MakeShards(config.options);
+  MakeGroups(config.options);
   MakeChannels(key_map);
   MakeExecutors(config, key_map);
   MakeTier();
   indexes_ = std::make_unique<IndexService>(*states_[0]);
   for (ExecutorState* state : states_) state->indexes = indexes_.get();
-  const KeyspaceSettings settings(config.options, compressor_);
+  const KeyspaceSettings settings(config.options, compressor_, groups_);
   for (Keyspace* keyspace : keyspace_pointers_) settings.ApplyTo(*keyspace);
   access_ = std::make_unique<NodeAccess>(*this);
   std::vector<ClientRegistry*> registries;
@@ -191,6 +197,7 @@ void Node::MakeShutdown() {
 void Node::MakeHousekeeping() {
   statistics_ = std::make_unique<NodeStatistics>(
       states_, NodeStatistics::Sources{*clients_, balancer_, *persistence_, *access_, *shutdown_});
+  key_reports_ = std::make_unique<NodeKeyReports>(states_);
   defrag_ = std::make_unique<ActiveDefrag>(states_);
   const Cron::Parts parts{.statistics = *statistics_,
                           .balancer = balancer_,
@@ -288,6 +295,8 @@ void Node::MakeTier() {
 absl::Status Node::Start() {
   if (const std::string why = config::WhyTierIsInvalid(states_[0]->options()); !why.empty())
     return absl::InvalidArgumentError(why);
+  if (const std::string why = config::WhyKeyGroupsAreInvalid(states_[0]->options()); !why.empty())
+    return absl::InvalidArgumentError(why);
   if (tier_worker_ != nullptr) {
     if (absl::Status opened = tier_worker_->Open(); !opened.ok()) return opened;
   }
@@ -332,6 +341,8 @@ void Node::MakeConfig() {
                                    NodeConfig::Hooks{.apply_effect = apply_effect, .adopt = adopt});
 }
 
+KeyReportControl* Node::key_reports() { return key_reports_.get(); }
+
 const config::Config& Node::config() { return Here().state.config; }
 
 std::unique_ptr<RequestBudget> Node::NewBudget() {
@@ -359,7 +370,7 @@ bool Node::AllowsExpansionByRead() {
 
 void Node::CountGrowthByRead(uint32_t partition) {
   ExecutorState& state = Here().state;
-  if (state.options().maxmemory != 0) ReturnRoom(state, partition);
+  if (HasDataLimit(state)) ReturnRoom(state, partition);
 }
 
 bool Node::AllowsExpansion(bool from_primary) {
@@ -385,17 +396,19 @@ void Node::WarnOnce(const InexactSet& used) {
 
 // Whoever changes the configuration holds every token.
 void Node::AdoptConfig(const config::Config& config) {
-  const KeyspaceSettings old_settings(Here().state.options(), compressor_);
+  const KeyspaceSettings old_settings(Here().state.options(), compressor_, groups_);
+  MakeGroups(config.options);
   VisitEveryExecutor(env_.executor(), executor_count(), [&](uint32_t i) {
     executors_[i]->state.config = config;
     ApplyToEngine(*executors_[i]);
   });
   Here().state.scripts->EvictExcess();
-  const KeyspaceSettings settings(config.options, compressor_);
+  const KeyspaceSettings settings(config.options, compressor_, groups_);
   if (settings != old_settings)
     OnEveryShard([&](uint32_t, Keyspace& keyspace) { settings.ApplyTo(keyspace); });
   if (cold_store_ != nullptr) cold_codec_.Adopt(config.options);
-  if (config::DataCapacity(config.options) != 0 || cold_store_ != nullptr) CountAnew(*states_[0]);
+  if (config::DataCapacity(config.options) != 0 || cold_store_ != nullptr || states_[0]->has_caps)
+    CountAnew(*states_[0]);
   const auto refresh = [this](uint32_t i) { RefreshBudget(*states_[i]); };
   // A new budget finds the allocator's counter of the thread on which it is first refreshed.
   const auto refresh_asleep = [&](uint32_t i) {
@@ -409,7 +422,16 @@ void Node::AdoptConfig(const config::Config& config) {
   condition_->Publish();
 }
 
+// An equal object is kept, so that other options do not disturb the groups' evictions.
+void Node::MakeGroups(const config::Options& options) {
+  std::shared_ptr<const KeyGroups> groups = KeyGroups::Of(options);
+  if (groups == groups_ || (groups != nullptr && groups_ != nullptr && *groups == *groups_)) return;
+  groups_ = std::move(groups);
+  memory_.groups().Reset(groups_ == nullptr ? 0 : groups_->size(), shard_count());
+}
+
 void Node::ApplyToEngine(PerExecutor& here) {
+  here.state.AdoptGroups(groups_);
   here.state.AdoptLogLevel();
   const config::Options& options = here.state.options();
   here.state.key_events.set_wanted(options.notify_keyspace_events);

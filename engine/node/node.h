@@ -66,6 +66,7 @@ struct NodeParts {
 class ActiveDefrag;
 class ConditionPublisher;
 class Cron;
+class NodeKeyReports;
 class PartitionSummary;
 
 class Node : public NodeControl {
@@ -180,6 +181,7 @@ class Node : public NodeControl {
   StatusControl* status_service() override { return parts_.status; }
   ArchiveControl* archive() override { return parts_.archive; }
   UsageControl* usage() override { return parts_.usage; }
+  KeyReportControl* key_reports() override;
   NodeClients& clients() override { return *clients_; }
   NodeFiles& persistence() override { return *files_; }
   NodePerformanceLog& performance_log() override { return *performance_log_; }
@@ -220,6 +222,7 @@ class Node : public NodeControl {
   void MakeShutdown();
   void MakeConfig();
   void MakeHousekeeping();
+  void MakeGroups(const config::Options& options);
   void AdoptConfig(const config::Config& config);
   void ApplyToEngine(PerExecutor& here);
 
@@ -242,6 +245,7 @@ class Node : public NodeControl {
   std::vector<Partition*> shard_pointers_;
   std::vector<Keyspace*> keyspace_pointers_;
   MemoryAccount memory_;
+  std::shared_ptr<const KeyGroups> groups_;  // replaced under every lock
   WriteThrottle write_throttle_{env_.executor()};
   std::unique_ptr<PubSub> pubsub_;
   std::unique_ptr<Invalidations> invalidations_;
@@ -258,6 +262,7 @@ class Node : public NodeControl {
   std::unique_ptr<NodePerformanceLog> performance_log_;
   std::unique_ptr<NodeConfig> config_;
   std::unique_ptr<NodeStatistics> statistics_;
+  std::unique_ptr<NodeKeyReports> key_reports_;
   std::unique_ptr<ActiveDefrag> defrag_;
   std::vector<std::unique_ptr<Cron>> crons_;  // by executor
 

@@ -58,6 +58,13 @@ absl::Status NodeConfig::SetAtZero(const std::vector<std::string_view>& pairs,
     hooks_.adopt(change->after);
     TellMaxmemory(before.options, change->after.options);
     const config::Options& after = change->after.options;
+    if (config::HasProtectedGroup(after) && !config::HasProtectedGroup(before.options) &&
+        !after.appendonly) {
+      states_[0]->log.Warning(
+          "key-groups now protects keys from eviction, but this node has no AOF. {} Set appendonly "
+          "yes to keep them.",
+          config::DescribeCrashLoss(after));
+    }
     if (after.requirepass != before.options.requirepass ||
         (!after.requirepass.empty() &&
          after.requirepass_previous != before.options.requirepass_previous)) {

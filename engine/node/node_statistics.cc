@@ -397,6 +397,7 @@ void NodeStatistics::Reset() {
     stats = ExecutorStats();
     stats.commands = std::move(commands);
     states_[i]->scripts->ResetStats();
+    for (GroupState& group : states_[i]->group_states) group.copy_hits = 0;
     if (states_[i]->slot_counters != nullptr) *states_[i]->slot_counters = SlotCounters();
     executors_[i].used_memory_peak_bytes = executors_[i].peak_with_requests_bytes = 0;
   });
@@ -411,6 +412,7 @@ void NodeStatistics::Reset() {
     keyspace.stats() = KeyspaceStats();
     keyspace.stats().changes = changes;
     keyspace.reclaimer().ResetReclaimedCount();
+    std::ranges::fill(keyspace.group_counters(), GroupCounters());
   });
 }
 

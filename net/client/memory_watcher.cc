@@ -5,6 +5,7 @@
 
 #include "engine/base/cover.h"
 #include "engine/exec/memory/memory_budget.h"
+#include "engine/exec/memory/room.h"
 #include "engine/exec/memory/tier_account.h"
 #include "engine/fiber/spawn.h"
 #include "engine/node/active_defrag.h"
@@ -214,7 +215,7 @@ bool MemoryWatcher::MayEvict() {
   const config::Options& options = state_.options();
   if (options.maxmemory == 0) return false;
   if (state_.tier != nullptr && state_.tier->MakesRoom(state_)) return true;
-  return options.maxmemory_policy != config::MaxmemoryPolicy::kNoEviction &&
+  return ConfiguredPolicyOf(state_) != config::MaxmemoryPolicy::kNoEviction &&
          !(state_.condition.replica && options.replica_ignore_maxmemory);
 }
 

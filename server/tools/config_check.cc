@@ -67,6 +67,7 @@ class ConfigChecker {
       Add(local_.check(options_));
     } else {
       CheckDirectory();
+      CheckKeyGroups();
       CheckTier();
       CheckPorts();
       CheckBind();
@@ -174,6 +175,11 @@ class ConfigChecker {
   void CheckDirectory() {
     if (::access((options_.dir + "/.").c_str(), X_OK) == 0) return;
     Add("dir", fmt::format("cannot enter directory '{}': {}", options_.dir, std::strerror(errno)));
+  }
+
+  void CheckKeyGroups() {
+    if (const std::string why = config::WhyKeyGroupsAreInvalid(options_); !why.empty())
+      Add("key-groups", why);
   }
 
   void CheckTier() {

@@ -16,6 +16,7 @@
 #include "engine/config/durability.h"
 #include "engine/exec/admit/data_use.h"
 #include "engine/exec/admit/gates.h"
+#include "engine/exec/admit/routing.h"
 #include "engine/exec/admit/script_flags.h"
 #include "engine/families/linked_keys.h"
 #include "engine/families/reach.h"
@@ -72,16 +73,6 @@ bool LeavesItsDb(const CommandSpec& spec, std::span<const std::string_view> word
     if (WordIs(words[at], "db") && ParseInt64(words[at + 1]) != int64_t{db.value}) return true;
   }
   return spec.Has(kLeavesDb);
-}
-
-// Returns the database of the commands behind a queued command. A SELECT that fails changes
-// nothing.
-DbIndex DbAfter(const CommandSpec& spec, std::span<const std::string_view> words, DbIndex db,
-                int64_t databases) {
-  if (!spec.Has(kSelectsDb) || words.size() != 2) return db;
-  const std::optional<int64_t> index = ParseInt64(words[1]);
-  const bool good = index && *index >= 0 && *index < databases;
-  return good ? DbIndex{static_cast<uint32_t>(*index)} : db;
 }
 
 // Tells whether the command names a slot by a cursor, as CLUSTERSCAN does.

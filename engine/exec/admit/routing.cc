@@ -2,6 +2,7 @@
 
 #include <algorithm>
 
+#include "engine/base/number.h"
 #include "engine/base/pattern_slot.h"
 #include "engine/command/table.h"
 #include "engine/families/keys/scan_commands.h"
@@ -111,6 +112,14 @@ bool RouteToOnePartition(CommandRef& command, const KeyspaceView& view) {
     if (PartitionOfWord(command.words[at], view) != command.partition) return false;
   }
   return true;
+}
+
+DbIndex DbAfter(const CommandSpec& spec, std::span<const std::string_view> words, DbIndex db,
+                int64_t databases) {
+  if (!spec.Has(kSelectsDb) || words.size() != 2) return db;
+  const std::optional<int64_t> index = ParseInt64(words[1]);
+  const bool good = index && *index >= 0 && *index < databases;
+  return good ? DbIndex{static_cast<uint32_t>(*index)} : db;
 }
 
 }  // namespace norn

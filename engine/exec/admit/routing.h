@@ -1,5 +1,5 @@
 #pragma once
-// Finds the partitions that a command needs.
+// Finds the partitions that a command needs, and its database.
 
 #include <cstdint>
 #include <vector>
@@ -12,6 +12,11 @@ namespace norn {
 // Returns the command's partitions, ascending and distinct. Returns all partitions if the keys
 // cannot be found; the handler then replies the error.
 std::vector<uint32_t> PartitionsOf(const CommandRef& command, const KeyspaceView& view);
+
+// Returns the database of the commands behind a queued command. A SELECT that fails changes
+// nothing.
+DbIndex DbAfter(const CommandSpec& spec, std::span<const std::string_view> words, DbIndex db,
+                int64_t databases);
 
 // As PartitionsOf, without the partitions that kFollowsLinks adds.
 std::vector<uint32_t> OwnPartitionsOf(const CommandRef& command, const KeyspaceView& view);

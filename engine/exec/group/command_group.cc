@@ -8,6 +8,7 @@
 #include "engine/exec/admit/routing.h"
 #include "engine/exec/group/script_run.h"
 #include "engine/exec/memory/admission.h"
+#include "engine/exec/memory/group_caps.h"
 #include "engine/exec/memory/memory_budget.h"
 #include "engine/exec/memory/room.h"
 #include "engine/pubsub/tracking_word.h"
@@ -38,19 +39,35 @@ void CommandGroup::Begin() {
 }
 
 bool CommandGroup::MakeRoom(bool for_any_partition) {
+  // It is not known yet to which groups a script will write.
+  if (state_.has_caps && !full_groups_ && !partitions_.empty())
+    PropagateAllOf([this] { full_groups_ = runner_.FullGroups(kAllGroups, partitions_); });
   if (has_room_) return *has_room_;
   if (state_.options().maxmemory == 0) return has_room_.emplace(runner_.HasRoom({}));
   if (partitions_.empty()) return runner_.HasRoom({});
   // Memory that was granted in advance to the held partitions says nothing about the others.
   if ((for_any_partition || locks_.may_grow()) && partitions_.size() < state_.shard_count)
     TakeBackRoom(state_, partitions_.front());
-  // Evictions are propagated whatever a script has chosen for its own writes.
+  bool has_room = false;
+  PropagateAllOf([&] { has_room = runner_.HasRoom(partitions_); });
+  return has_room_.emplace(has_room);
+}
+
+void CommandGroup::PropagateAllOf(absl::FunctionRef<void()> evict) {
   const bool to_log = to_log_;
   const bool to_replicas = to_replicas_;
   SetPropagation(true, true);
-  has_room_ = runner_.HasRoom(partitions_);
+  evict();
   SetPropagation(to_log, to_replicas);
-  return *has_room_;
+}
+
+std::string CommandGroup::RefusalByCap(const CommandRef& command) {
+  // The groups may have changed while Aside had released the locks.
+  const GroupSet at_cap = state_.has_caps ? full_groups_.value_or(0) : 0;
+  if (at_cap == 0) return {};
+  const GroupSet full =
+      at_cap & CappedGroupsGrownBy(*command.spec, command.Words(), session_.db, state_);
+  return full == 0 ? "" : RefuseForCap(state_, full, partitions_.front(), CapError::kOom);
 }
 
 // Evictions reach the replicas ahead of the group's effects. That would change the result of a write

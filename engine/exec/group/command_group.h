@@ -7,6 +7,7 @@
 #include <cstdint>
 #include <optional>
 #include <span>
+#include <string>
 #include <vector>
 
 #include "absl/functional/function_ref.h"
@@ -42,10 +43,18 @@ class CommandGroup {
   // both.
   void SetPropagation(bool to_log, bool to_replicas);
 
-  // Evicts if the node is above maxmemory, and returns whether the data may grow. Later calls only
-  // repeat the first answer, because no key may vanish between two commands. So call it before a
-  // key is read, which may be before Begin.
+  // Evicts if the node is above maxmemory or a key group above its cap, and returns whether maxmemory
+  // lets the data grow. Later calls only repeat the first answer, because no key may vanish between
+  // two commands. So call it before a key is read, which may be before Begin.
   bool MakeRoom(bool for_any_partition = false);
+  // Returns those of the key groups that refuse writes at their cap. It evicts for them, unless MakeRoom
+  // has, and then repeats that answer. Requires state.has_caps, a partition, and that no command has run.
+  GroupSet FullAmong(GroupSet groups) {
+    return full_groups_ ? *full_groups_ & groups : runner_.FullGroups(groups, partitions_);
+  }
+  // Returns the error if the command could add to a key group that MakeRoom has left at its cap, and
+  // counts that refusal. Empty: it may run.
+  std::string RefusalByCap(const CommandRef& command);
   // Keeps the command's keys from being evicted while the group runs (growth.h). Required for each
   // command before it runs, and for every key on whose value the group has decided.
   void Spare(const CommandRef& command) {
@@ -88,6 +97,8 @@ class CommandGroup {
   void AfterYield(bool advances_time);
 
  private:
+  // Calls `evict`, whose deletions are propagated whatever a script has chosen for its own writes.
+  void PropagateAllOf(absl::FunctionRef<void()> evict);
   void SpareKeysOf(const CommandRef& command);
   bool TakeForStep(const CommandRef& command);
   // Restates the permit to `bytes`. Parks while other work holds the room, for a limited time.
@@ -115,6 +126,7 @@ class CommandGroup {
   uint64_t evicted_bytes_ = 0;
   Duration waited_;
   std::optional<bool> has_room_;
+  std::optional<GroupSet> full_groups_;
   bool wrote_ = false;
   bool to_log_ = true;
   bool to_replicas_ = true;

@@ -351,7 +351,7 @@ class ScriptRun final : public ScriptHost, public ScriptProgress, private ReplyP
   std::string RefusalByLocks(CommandRef& command);
   // Asks for the memory of a command that writes or publishes. Requires its locks. Parks.
   bool TakeFor(const CommandRef& command);
-  std::string RefusalByMemory(const CommandSpec& spec);
+  std::string RefusalByMemory(const CommandRef& command);
   std::string RefusalByPausedSlot(const CommandRef& command) const;
   // These two take the locks that the script may take, and return whether all are held. They park,
   // and may throw MetBusyScript.
@@ -511,7 +511,8 @@ bool ScriptRun::TakeFor(const CommandRef& command) {
   return group_.TakeFor(command);
 }
 
-std::string ScriptRun::RefusalByMemory(const CommandSpec& spec) {
+std::string ScriptRun::RefusalByMemory(const CommandRef& command) {
+  const CommandSpec& spec = *command.spec;
   const bool allows_oom = call_.declares_flags_ && call_.flags_.allow_oom;
   if (wrote || call_.read_only_ || session_.from_primary || spec.placement == Placement::kHome)
     return {};
@@ -523,8 +524,9 @@ std::string ScriptRun::RefusalByMemory(const CommandSpec& spec) {
   const bool is_refused =
       (MayGrowData(spec, state_) && !allows_oom) || (is_beyond_limit && spec.Has(kWrite));
   const bool is_local_write = state_.condition.replica && spec.Has(kDenyOom);
-  if ((has_room || !is_refused) && (!is_local_write || DataMayGrow(state_, 1))) return {};
-  return std::string(OutOfMemoryText(state_));
+  if ((!has_room && is_refused) || (is_local_write && !DataMayGrow(state_, 1)))
+    return std::string(OutOfMemoryText(state_));
+  return spec.Has(kDenyOom) && !allows_oom ? group_.RefusalByCap(command) : "";
 }
 
 // The source of a slot migration waits only for scripts that began before it paused the slot. A
@@ -582,7 +584,7 @@ std::string ScriptRun::RefusalByLocks(CommandRef& command) {
   const bool held = AcquireFor(command);
   const bool changes = (command.spec->flags & (kWrite | kMayReplicate)) != 0;
   const bool may_run = held && (!changes || may_write_);
-  std::string refusal = may_run ? RefusalByMemory(*command.spec) : std::string();
+  std::string refusal = may_run ? RefusalByMemory(command) : std::string();
   if (!refusal.empty()) return refusal;
   // The check of an open slot looks at the keys, which needs their lock.
   const bool has_open_slots = !state_.routes.migrating.empty() || !state_.routes.importing.empty();
@@ -718,10 +720,14 @@ void ScriptRun::TellBusyIfAllHeld() {
 bool ScriptCall::Run(CommandGroup& group, Session& session, ExecutorState& state, Runner& runner,
                      ReplyWriter& reply, DebugSession* debug) {
   const CommandSpec& spec = *command_.spec;
-  if (NeedsRoom() && !session.from_primary &&
-      !group.MakeRoom(/*for_any_partition=*/key_count_ == 0)) {
-    runner.Refuse(&spec, OutOfMemoryText(state), reply);
-    return true;
+  if (NeedsRoom() && !session.from_primary) {
+    const bool has_room = group.MakeRoom(/*for_any_partition=*/key_count_ == 0);
+    const std::string refusal =
+        has_room ? group.RefusalByCap(command_) : std::string(OutOfMemoryText(state));
+    if (!refusal.empty()) {
+      runner.Refuse(&spec, refusal, reply);
+      return true;
+    }
   }
   const std::span<const std::string_view> words = command_.Words().subspan(kFirstKey);
   const ScriptInput input{.keys = words.first(key_count_), .args = words.subspan(key_count_)};

@@ -22,6 +22,7 @@
 #include "engine/exec/admit/script_flags.h"
 #include "engine/exec/group/command_group.h"
 #include "engine/exec/group/script_run.h"
+#include "engine/exec/memory/group_caps.h"
 #include "engine/exec/memory/memory_budget.h"
 #include "engine/exec/partition/lock_set.h"
 #include "engine/exec/partition/partition_prefetch.h"
@@ -207,6 +208,23 @@ bool FitsMemory(const std::vector<QueuedWords>& queue, CommandGroup& group, cons
   return runner.FitsMemory(*neediest, group.partitions());
 }
 
+// As FitsMemory, for the caps of key groups. Returns the error; empty: the queue may run.
+std::string RefusalByCaps(const std::vector<QueuedWords>& queue, CommandGroup& group,
+                          const Session& session, ExecutorState& state) {
+  if (!state.has_caps || session.from_primary || group.partitions().empty()) return {};
+  GroupSet grown = 0;
+  DbIndex db = session.db;
+  for (const QueuedWords& queued : queue) {
+    const CommandRef command = queued.Ref();
+    if ((FlagsWithScripts(command, session, state) & kDenyOom) != 0)
+      grown |= CappedGroupsGrownBy(*command.spec, command.Words(), db, state);
+    db = DbAfter(*command.spec, command.Words(), db, state.options().databases);
+  }
+  const GroupSet full = group.FullAmong(grown);
+  return full == 0 ? ""
+                   : RefuseForCap(state, full, group.partitions().front(), CapError::kExecAbort);
+}
+
 // Takes the locks of the watched keys, the conditions and the queue. RENAME needs every partition
 // only for a value that links to other keys. So it gets only its own partitions, unless those may
 // have such a value or the queue may restore one.
@@ -245,7 +263,7 @@ GateResult LockForQueue(PreparedCommand& exec, std::span<const ExecCondition> co
   }
   *partitions = wanted.Ascending();
   // Making room for the scripts takes a lock, and any will do.
-  if (partitions->empty() && has_script && state.options().maxmemory != 0)
+  if (partitions->empty() && has_script && HasDataLimit(state))
     partitions->push_back(state.index % state.shard_count);
   const GateResult result = gate.Lock(exec, *partitions, locks, session);
   if (result != GateResult::kRun || !renames || partitions->size() == state.shard_count)
@@ -326,7 +344,9 @@ void ExecLocked(const CommandRef& command, std::span<const ExecCondition> condit
   bool hold = WatchesHold(session, state, now);
   const bool broken = session.transaction.broken;
   if (hold && !broken && redirect.empty() && refusal.empty()) {
-    if (!FitsMemory(queue, group, session, state, runner)) refusal = OutOfMemoryText(state);
+    refusal = FitsMemory(queue, group, session, state, runner)
+                  ? RefusalByCaps(queue, group, session, state)
+                  : std::string(OutOfMemoryText(state));
     hold = WatchesHold(session, state, now);  // making room may have evicted a watched key
     if (!hold || !refusal.empty()) group.PassOnDeletions();
   }

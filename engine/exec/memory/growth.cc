@@ -21,7 +21,7 @@ constexpr uint64_t kGrowthUnitsPerEviction = 16;
 constexpr int kLockedTurnsMax = 64;
 // The rounds of eviction and defragmentation for one request. A pass leaves some pages sparse.
 constexpr int kCompactionsMax = 4;
-// The keys of each database from which the mean size of keys with a TTL is estimated.
+// The keys of each database from which the mean size of evictable keys is estimated.
 constexpr size_t kSizeSamples = 16;
 
 // Returns the size up to which the data may grow without any eviction.
@@ -37,7 +37,7 @@ class RoomMaker {
       : state_(state),
         executor_(state.env.executor()),
         host_(host),
-        partitions_(state, host, held, RoomFor::kLargeGrowth),
+        partitions_(state, host, held, RoomFor::kLargeGrowth, state.memory->victims()),
         held_(held) {}
   ~RoomMaker() { state_.memory->Count(executor_, claim_, 0); }
   RoomMaker(const RoomMaker&) = delete;
@@ -116,31 +116,35 @@ class RoomMaker {
   // Returns the data that must stay in memory.
   uint64_t KeptBytes(const Growth& growth) {
     if (TierMakesRoom()) return growth.source_bytes;
-    const uint64_t evictable = VolatileOnly(PolicyOf(state_)) ? BytesWithTtl() : UINT64_MAX;
+    const bool takes_any =
+        !VolatileOnly(PolicyOf(state_)) && EvictableGroupsOf(state_) == kAllGroups;
+    const uint64_t evictable = takes_any ? UINT64_MAX : EvictableBytes();
     return std::max(SaturatingSub(DataBytes(), std::min(evictable, growth.evicted_bytes_max)),
                     growth.source_bytes);
   }
 
-  // Estimates the memory of all keys with a TTL, from samples of the reachable partitions.
-  uint64_t BytesWithTtl() {
+  // Estimates the memory of all evictable keys, from samples of the reachable partitions.
+  uint64_t EvictableBytes() {
+    const bool volatile_only = VolatileOnly(PolicyOf(state_));
+    const GroupSet groups = EvictableGroupsOf(state_);
     double sampled_bytes = 0;
     double sampled_keys = 0;
     double keys = 0;
     for (uint32_t partition = 0; partition < state_.shard_count; ++partition) {
       keys += static_cast<double>(partitions_.KeysIn(partition));
-      const Keyspace* const keyspace = partitions_.Enter(partition);
+      Keyspace* const keyspace = partitions_.Enter(partition);
       if (keyspace == nullptr) continue;
       for (uint32_t index = 0; index < keyspace->databases_used(); ++index) {
-        const Db* const db = keyspace->FindDb({index});
+        Db* const db = keyspace->FindDb({index});
         if (db == nullptr) continue;
         // A sample stands for this many keys.
-        const double weight =
-            std::max(static_cast<double>(db->DeadlineCount()) / kSizeSamples, 1.0);
-        db->SampleMany(state_.eviction_random, /*volatile_only=*/true, kSizeSamples,
-                       [&](const Entry& entry) {
-                         sampled_bytes += weight * static_cast<double>(db->UsedBytesOf(entry));
-                         sampled_keys += weight;
-                       });
+        const double weight = std::max(
+            static_cast<double>(db->CountInGroups(groups, volatile_only)) / kSizeSamples, 1.0);
+        db->SampleGroups(state_.eviction_random, groups, volatile_only, kSizeSamples,
+                         [&](const Entry& entry) {
+                           sampled_bytes += weight * static_cast<double>(db->UsedBytesOf(entry));
+                           sampled_keys += weight;
+                         });
       }
       partitions_.Leave(partition, /*changed=*/false);
     }
@@ -173,7 +177,8 @@ class RoomMaker {
       }
       EvictionRequest request = EvictionRequestOf(state_, host_);
       request.spared = growth.spared;
-      const Eviction eviction = state_.evictor.Evict(partitions_, request, state_.eviction_random);
+      const Eviction eviction =
+          state_.eviction.evictor.Evict(partitions_, request, state_.eviction_random);
       if (eviction.evicted > 0) {
         locked_turns = 0;
         Spend(kGrowthUnitsPerEviction * eviction.evicted + eviction.sampled);

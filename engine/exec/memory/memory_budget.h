@@ -58,9 +58,14 @@ bool FitsAtRest(ExecutorState& state, uint64_t bytes);
 // of the budget beyond its capacity.
 bool DataMayGrow(ExecutorState& state, uint64_t bytes);
 
-// Tells whether writes must update the node's total of data at once.
+// Tells whether maxmemory or the cap of a key group is set.
+inline bool HasDataLimit(const ExecutorState& state) {
+  return state.options().maxmemory != 0 || state.has_caps;
+}
+
+// Tells whether writes must update the node's totals of data at once.
 inline bool CountsWrites(const ExecutorState& state) {
-  return state.options().maxmemory != 0 || state.budget.tight;
+  return HasDataLimit(state) || state.budget.tight;
 }
 
 // Returns the data size above which keys are evicted.

@@ -17,14 +17,15 @@ class ReachablePartitions final : public EvictionSource {
   // The allocations that one call of Reclaim frees.
   static constexpr size_t kReclaimEffort = 250;
 
-  // `held` lists the partitions that the running command has locked.
+  // `held` lists the partitions that the running command has locked. `victims` counts the keys that
+  // may be evicted.
   ReachablePartitions(ExecutorState& state, EvictionHost& host, std::span<const uint32_t> held,
-                      RoomFor purpose)
-      : state_(state), host_(host), held_(held), purpose_(purpose) {}
+                      RoomFor purpose, VictimCounts& victims)
+      : state_(state), host_(host), held_(held), purpose_(purpose), victims_(victims) {}
 
   uint32_t Count() const override { return state_.shard_count; }
   size_t KeysIn(uint32_t partition) override {
-    return state_.memory->VictimsIn(state_.env.executor(), partition);
+    return victims_.In(state_.env.executor(), partition);
   }
   Keyspace* Enter(uint32_t partition) override;
   void Leave(uint32_t partition, bool changed) override;
@@ -43,6 +44,7 @@ class ReachablePartitions final : public EvictionSource {
   EvictionHost& host_;
   const std::span<const uint32_t> held_;
   const RoomFor purpose_;
+  VictimCounts& victims_;
   bool has_taken_lock_ = false;  // by the last Enter
   uint32_t unsearched_ = 0;      // no partition before it has garbage
   bool missed_some_ = false;

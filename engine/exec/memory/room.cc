@@ -3,8 +3,11 @@
 #include <algorithm>
 #include <optional>
 
+#include "engine/base/check.h"
+#include "engine/base/cover.h"
 #include "engine/base/plant.h"
 #include "engine/base/work.h"
+#include "engine/exec/memory/group_caps.h"
 #include "engine/exec/memory/memory_budget.h"
 #include "engine/exec/memory/reachable_partitions.h"
 #include "engine/exec/memory/tier_account.h"
@@ -15,6 +18,7 @@ namespace {
 
 constexpr int kStepsBetweenLooks = 16;
 constexpr size_t kFreedBytesPerStep = 256 * 1024;  // a long value counts for several
+constexpr size_t kReadsPerStep = 256;              // so does a long search in key groups
 constexpr uint64_t kUnitsPerEviction = 8;          // beside its samples
 // One step may evict this fraction of the limit beyond what is needed, which saves later steps.
 constexpr uint64_t kBatchesPerLimit = 16384;
@@ -30,17 +34,14 @@ constexpr Duration kUsualLimitMax = Duration::Micros(500);
 // Tells whether the keyspace has deleted values that are not freed yet.
 bool HasGarbage(Keyspace& keyspace) { return keyspace.reclaimer().PendingCount() != 0; }
 
+// Publishes what eviction could take from the partition, and its part of each group with a cap.
 void NoteVictims(ExecutorState& state, uint32_t partition) {
-  state.memory->NoteVictims(state.env.executor(), partition, state.partitions[partition]->memory(),
-                            CountEvictable(*state.keyspaces[partition], PolicyOf(state)));
-}
-
-// Tells whether a key may be evictable. Under an allkeys policy, each write adds a key that the
-// next write can evict.
-bool MayHaveVictims(ExecutorState& state) {
   const EvictionPolicy policy = PolicyOf(state);
-  if (VolatileOnly(policy)) return state.memory->HasVictims(state.env.executor());
-  return policy != EvictionPolicy::kNoEviction;
+  state.memory->victims().Note(
+      state.env.executor(), partition, state.partitions[partition]->memory().victims,
+      CountEvictable(*state.keyspaces[partition], policy, EvictableGroupsOf(state)));
+  if (state.has_caps) [[unlikely]]
+    PublishGroups(state, partition, VolatileOnly(policy));
 }
 
 // Returns how much a partition draws in advance. All partitions together draw 1% of maxmemory.
@@ -80,89 +81,148 @@ bool FitsOnceIndexesCatchUp(ExecutorState& state, EvictionHost& host) {
   return freed != 0 && NodeBytes(state) < DataLimit(state) + freed;
 }
 
-// Tells whether a command may leave eviction to upkeep: the node is above its limit, but has not
-// grown since it fell behind.
-bool LeavesBacklog(ExecutorState& state, RoomFor purpose) {
-  if (state.eviction_ceiling == 0 || purpose == RoomFor::kUpkeep) return false;
-  if (PolicyOf(state) == EvictionPolicy::kNoEviction) return false;
-  // The memory of a node with a full tier stays the same while its file grows.
-  if (state.tier != nullptr) return purpose == RoomFor::kOther;
-  const uint64_t bytes = NodeBytes(state);
-  if (bytes > state.eviction_ceiling) return purpose == RoomFor::kOther;
-  state.eviction_ceiling = bytes;
-  return true;
-}
+// One run of evictions, which serves one limit: maxmemory, or the cap of `group`.
+class EvictionRun {
+ public:
+  EvictionRun(ExecutorState& state, EvictionHost& host, std::span<const uint32_t> held,
+              RoomFor purpose, std::optional<uint32_t> group = std::nullopt)
+      : state_(state),
+        host_(host),
+        held_(held),
+        purpose_(purpose),
+        group_(group),
+        kept_(group ? state.group_states[*group].eviction : state.eviction),
+        victims_(group ? state.memory->groups().VictimsOf(*group) : state.memory->victims()),
+        partitions_(state, host, held, purpose, victims_),
+        began_(state.env.clock().Now()) {}
 
-// Returns how long eviction may wait for a locked partition (E4 of eviction.h).
-int64_t PatienceMs(ExecutorState& state, RoomFor purpose) {
-  if (purpose == RoomFor::kUpkeep) return state.budget.writes_wait ? 0 : kUpkeepPatienceMs;
-  const uint64_t limit = DataLimit(state);
-  return NodeBytes(state) < limit + limit / kDeferralsPerLimit ? INT64_MAX : 0;
-}
-
-// Evicts for the partitions of `held` from index `first` on.
-Room EvictFor(ExecutorState& state, EvictionHost& host, std::span<const uint32_t> held,
-              size_t first, Duration limit, RoomFor purpose) {
-  ReachablePartitions partitions(state, host, held, purpose);
-  const Instant began = state.env.clock().Now();
-  uint64_t units = 0;
-  int steps = 0;  // since the last look at the clock
-  for (const uint32_t partition : held.subspan(first)) {
-    for (; !MayGrow(state, partition); ++steps) {
-      if (limit != kUntilItFits && LeavesBacklog(state, purpose)) return {Room::kBehind, units};
-      // An eviction would copy more into the snapshot than it frees.
-      if (state.budget.snapshot_is_behind && purpose != RoomFor::kGrowth &&
-          PolicyOf(state) != EvictionPolicy::kNoEviction && MayHaveVictims(state)) {
-        return {Room::kFits, units};
-      }
-      const bool looks = steps >= kStepsBetweenLooks;
-      if (looks) steps = 0;
-      if (looks && std::max(state.env.clock().Now() - began, TimeOfWork(units)) >= limit) {
-        if (state.eviction_ceiling == 0 && purpose != RoomFor::kUpkeep)
-          state.eviction_ceiling = NodeBytes(state);
-        return {Room::kBehind, units};
-      }
-      if (partitions.Reclaim()) {
-        units += ReachablePartitions::kReclaimEffort;
-        steps += kStepsBetweenLooks / 4;
-        continue;
-      }
-      if (!MayHaveVictims(state)) {  // the search for one would visit every partition
-        const bool fits = partitions.missed_some() || FitsOnceIndexesCatchUp(state, host);
-        return {fits ? Room::kFits : Room::kFull, units};
-      }
-      if (FitsOnceIndexesCatchUp(state, host)) return {Room::kFits, units};
-      if (state.condition.replica && PolicyOf(state) != EvictionPolicy::kNoEviction) {
-        state.node.NoteUnreplicatedChange();
-      }
-      EvictionRequest request = EvictionRequestOf(state, host);
-      request.patience_ms = PatienceMs(state, purpose);
-      const Eviction eviction = state.evictor.Evict(partitions, request, state.eviction_random);
-      const uint64_t work =
-          kUnitsPerEviction * std::max<size_t>(eviction.evicted, 1) + eviction.sampled;
-      NoteWork(work);
-      units += work;
-      steps += static_cast<int>(eviction.evicted / 2 + eviction.freed_bytes / kFreedBytesPerStep);
-      if (eviction.deferred && purpose == RoomFor::kUpkeep) return {Room::kBehind, units};
-      if (eviction.evicted == 0) {
-        // A locked partition excuses the failure only if the node has evictable keys, because
-        // pipelines always hold some locks.
-        const bool out_of_reach =
-            partitions.missed_some() || (eviction.missed_some && MayHaveVictims(state));
-        return {out_of_reach ? Room::kFits : Room::kFull, units};
-      }
-      host.PublishToIndexes(held);
+  // Evicts for at most `limit`, until each of `growing` may grow.
+  Room Run(std::span<const uint32_t> growing, Duration limit) {
+    std::optional<ExcusedWork> by_tenacity;
+    if (purpose_ != RoomFor::kUpkeep && limit > kUsualLimitMax) by_tenacity.emplace();
+    std::optional<Room::Outcome> outcome;
+    for (const uint32_t partition : growing) {
+      for (; !outcome && !HasRoomIn(partition); ++steps_) outcome = Step(limit);
     }
+    if (outcome != Room::kBehind) kept_.ceiling = 0;
+    return {.outcome = outcome.value_or(Room::kFits), .units = units_};
   }
-  return {Room::kFits, units};
-}
+
+ private:
+  uint64_t Bytes() const {
+    return group_ ? state_.memory->groups().BytesOf(state_.env.executor(), *group_)
+                  : NodeBytes(state_);
+  }
+  uint64_t BytesMax() const {
+    return group_ ? (*state_.groups)[*group_].cap_bytes : DataLimit(state_);
+  }
+  GroupSet Groups() const {
+    return EvictableGroupsOf(state_) & (group_ ? BitOfIndex(*group_) : kAllGroups);
+  }
+  bool HasRoomIn(uint32_t partition) const {
+    return group_ ? Bytes() < BytesMax() : MayGrow(state_, partition);
+  }
+  bool Evicts() const { return PolicyOf(state_) != EvictionPolicy::kNoEviction && Groups() != 0; }
+
+  // Tells whether a key may be evictable. Where every key is, each write adds one that the next
+  // write can evict.
+  bool MayHaveVictims() const {
+    const bool takes_any = Groups() == kAllGroups && !VolatileOnly(PolicyOf(state_));
+    return Evicts() && (takes_any || victims_.HasAny(state_.env.executor()));
+  }
+
+  // Tells whether a command may leave eviction to upkeep: the data is above its limit, but has not
+  // grown since eviction fell behind.
+  bool LeavesBacklog() {
+    if (kept_.ceiling == 0 || purpose_ == RoomFor::kUpkeep || !Evicts()) return false;
+    // The memory of a node with a full tier stays the same while its file grows.
+    if (!group_ && state_.tier != nullptr) return purpose_ == RoomFor::kOther;
+    const uint64_t bytes = Bytes();
+    if (bytes > kept_.ceiling) return purpose_ == RoomFor::kOther;
+    kept_.ceiling = bytes;
+    return true;
+  }
+
+  // Returns how long eviction may wait for a locked partition (E4 of eviction.h).
+  int64_t PatienceMs() const {
+    if (purpose_ == RoomFor::kUpkeep) return state_.budget.writes_wait ? 0 : kUpkeepPatienceMs;
+    return Bytes() < BytesMax() + BytesMax() / kDeferralsPerLimit ? INT64_MAX : 0;
+  }
+
+  bool IsOutOfTime(Duration limit) {
+    if (steps_ < kStepsBetweenLooks) return false;
+    steps_ = 0;
+    return std::max(state_.env.clock().Now() - began_, TimeOfWork(units_)) >= limit;
+  }
+
+  // Frees or evicts a little. Returns the outcome if the run must end.
+  std::optional<Room::Outcome> Step(Duration limit) {
+    if (limit != kUntilItFits && LeavesBacklog()) return Room::kBehind;
+    // An eviction would copy more into the snapshot than it frees.
+    if (state_.budget.snapshot_is_behind && purpose_ != RoomFor::kGrowth && MayHaveVictims())
+      return Room::kFits;
+    if (IsOutOfTime(limit)) {
+      if (kept_.ceiling == 0 && purpose_ != RoomFor::kUpkeep) kept_.ceiling = Bytes();
+      return Room::kBehind;
+    }
+    // Deleted values and search indexes count only towards maxmemory.
+    if (!group_ && partitions_.Reclaim()) {
+      units_ += ReachablePartitions::kReclaimEffort;
+      steps_ += kStepsBetweenLooks / 4;
+      return std::nullopt;
+    }
+    if (!group_ && FitsOnceIndexesCatchUp(state_, host_)) return Room::kFits;
+    // The search for a victim would visit every partition.
+    if (!MayHaveVictims()) return partitions_.missed_some() ? Room::kFits : Room::kFull;
+    return Evict();
+  }
+
+  std::optional<Room::Outcome> Evict() {
+    if (state_.condition.replica) state_.node.NoteUnreplicatedChange();
+    EvictionRequest request = EvictionRequestOf(state_, host_);
+    request.groups = Groups();
+    request.batch_bytes = BytesMax() / kBatchesPerLimit;
+    request.patience_ms = PatienceMs();
+    const Eviction eviction = kept_.evictor.Evict(partitions_, request, state_.eviction_random);
+    const uint64_t work =
+        kUnitsPerEviction * std::max<size_t>(eviction.evicted, 1) + eviction.sampled;
+    NoteWork(work);
+    units_ += work;
+    steps_ += static_cast<int>(eviction.evicted / 2 + eviction.freed_bytes / kFreedBytesPerStep +
+                               eviction.sampled / kReadsPerStep);
+    if ((eviction.deferred || eviction.gave_up) && purpose_ == RoomFor::kUpkeep)
+      return Room::kBehind;
+    if (eviction.evicted == 0) {
+      // A locked partition excuses the failure only if there are evictable keys, because pipelines
+      // always hold some locks.
+      const bool out_of_reach =
+          partitions_.missed_some() || (eviction.missed_some && MayHaveVictims());
+      return out_of_reach ? Room::kFits : Room::kFull;
+    }
+    if (group_) NORN_COVER("group_evicts");
+    host_.PublishToIndexes(held_);
+    return std::nullopt;
+  }
+
+  ExecutorState& state_;
+  EvictionHost& host_;
+  const std::span<const uint32_t> held_;
+  const RoomFor purpose_;
+  const std::optional<uint32_t> group_;
+  EvictionState& kept_;
+  VictimCounts& victims_;
+  ReachablePartitions partitions_;
+  const Instant began_;
+  uint64_t units_ = 0;
+  int steps_ = 0;  // since the last look at the clock
+};
 
 }  // namespace
 
 EvictionPolicy PolicyOf(const ExecutorState& state) {
   const config::Options& options = state.options();
   if (options.import_mode && !state.condition.replica) return EvictionPolicy::kNoEviction;
-  switch (options.maxmemory_policy) {
+  switch (ConfiguredPolicyOf(state)) {
     case config::MaxmemoryPolicy::kVolatileLru:
       return EvictionPolicy::kVolatileLru;
     case config::MaxmemoryPolicy::kVolatileLfu:
@@ -191,7 +251,8 @@ EvictionRequest EvictionRequestOf(const ExecutorState& state, const EvictionHost
   return {.policy = PolicyOf(state),
           .samples = static_cast<size_t>(state.options().maxmemory_samples),
           .now_ms = host.wall().unix_ms(),
-          .batch_bytes = DataLimit(state) / kBatchesPerLimit};
+          .batch_bytes = DataLimit(state) / kBatchesPerLimit,
+          .groups = EvictableGroupsOf(state)};
 }
 
 // Valkey's scale: steps of 50 us up to 10, then 15% more for each step. 100 means no limit.
@@ -208,11 +269,26 @@ Room MakeRoom(ExecutorState& state, EvictionHost& host, std::span<const uint32_t
   size_t first = 0;
   while (first < held.size() && __builtin_expect(MayGrow(state, held[first]), 1)) ++first;
   if (first == held.size() && purpose != RoomFor::kUpkeep) return {};
-  std::optional<ExcusedWork> by_tenacity;
-  if (purpose != RoomFor::kUpkeep && limit > kUsualLimitMax) by_tenacity.emplace();
-  const Room room = EvictFor(state, host, held, first, limit, purpose);
-  if (room.outcome != Room::kBehind) state.eviction_ceiling = 0;
-  return room;
+  return EvictionRun(state, host, held, purpose).Run(held.subspan(first), limit);
+}
+
+Room MakeRoomInGroups(ExecutorState& state, EvictionHost& host, std::span<const uint32_t> held,
+                      GroupSet groups, Duration limit, RoomFor purpose) {
+  CHECK(state.has_caps);
+  CHECK(!held.empty());
+  Room all;
+  ForEachIndex(groups & state.groups->capped(), [&](uint32_t group) {
+    const uint64_t bytes = state.memory->groups().BytesOf(state.env.executor(), group);
+    if (bytes < (*state.groups)[group].cap_bytes) {
+      state.group_states[group].eviction.ceiling = 0;
+      return;
+    }
+    const Room room = EvictionRun(state, host, held, purpose, group).Run(held.first(1), limit);
+    all.units += room.units;
+    if (room.outcome == Room::kBehind) all.outcome = Room::kBehind;
+    if (room.outcome == Room::kFull) all.full_groups |= BitOfIndex(group);
+  });
+  return all;
 }
 
 bool HasRoomToSpare(ExecutorState& state) {

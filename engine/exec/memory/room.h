@@ -1,7 +1,7 @@
 #pragma once
 // Keeps the node within maxmemory. A partition that grows draws on the node's account
 // (memory_account.h). When the account is used up, keys are evicted from whichever partitions have
-// the policy's best candidates.
+// the policy's best candidates. The cap of a key group is kept in the same way (group_caps.h).
 
 #include <cstdint>
 #include <span>
@@ -48,9 +48,18 @@ inline constexpr Duration kUntilItFits{INT64_MAX};
 // Returns how long a command may evict, for a value of maxmemory-eviction-tenacity.
 Duration EvictionLimit(int64_t tenacity);
 
+// Returns the policy by which keys are evicted, unless import-mode prevents that. With key groups it
+// may differ from maxmemory-policy.
+inline config::MaxmemoryPolicy ConfiguredPolicyOf(const ExecutorState& state) {
+  return state.groups == nullptr ? state.options().maxmemory_policy : state.groups->policy();
+}
 // Returns the policy that is in force now.
 EvictionPolicy PolicyOf(const ExecutorState& state);
-// Returns a request for one step of eviction that skips locked partitions.
+// Returns the key groups from which a full node evicts.
+inline GroupSet EvictableGroupsOf(const ExecutorState& state) {
+  return state.groups == nullptr ? kAllGroups : state.groups->evictable();
+}
+// Returns a request for one step of eviction at maxmemory that skips locked partitions.
 EvictionRequest EvictionRequestOf(const ExecutorState& state, const EvictionHost& host);
 
 enum class RoomFor : uint8_t {
@@ -67,7 +76,8 @@ struct Room {
     kFull,    // no key can be evicted
   };
   Outcome outcome = kFits;
-  uint64_t units = 0;  // of work (engine/base/work.h)
+  uint64_t units = 0;        // of work (engine/base/work.h)
+  GroupSet full_groups = 0;  // of MakeRoomInGroups: those that are at their cap, and evict nothing
 };
 
 // Evicts until the partitions of `held` may grow, for at most `limit`. Once a command has run out
@@ -75,6 +85,11 @@ struct Room {
 // Requires the locks of `held`, and that maxmemory is set.
 Room MakeRoom(ExecutorState& state, EvictionHost& host, std::span<const uint32_t> held,
               Duration limit, RoomFor purpose);
+
+// As MakeRoom, for the cap of each of `groups` that has one. The outcome is kBehind if it is for one
+// of them, and otherwise kFits. Requires state.has_caps, and that `held` is not empty.
+Room MakeRoomInGroups(ExecutorState& state, EvictionHost& host, std::span<const uint32_t> held,
+                      GroupSet groups, Duration limit, RoomFor purpose);
 
 // Tells whether the node is below its limits, so that nothing has to be evicted before a command
 // that does not grow. Requires no lock, and reads no partition.

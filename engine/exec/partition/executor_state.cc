@@ -96,6 +96,13 @@ void ExecutorState::AdoptCondition(const NodeCondition& adopted) {
   for (BlockedOnKeys* blocked : blocked_commands) blocked->Unblock(BlockedCall::End::kRoleChange);
 }
 
+void ExecutorState::AdoptGroups(const std::shared_ptr<const KeyGroups>& adopted) {
+  if (adopted == groups) return;
+  groups = adopted;
+  group_states = std::vector<GroupState>(groups == nullptr ? 0 : groups->size());
+  has_caps = groups != nullptr && groups->capped() != 0;
+}
+
 void ExecutorState::AdoptLogLevel() { log.SetMinimum(LogMinimum(config.options)); }
 
 }  // namespace norn

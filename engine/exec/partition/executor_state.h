@@ -85,6 +85,19 @@ struct NodeCondition {
   }
 };
 
+// What one thread keeps for the evictions that serve one limit: maxmemory, or a key group's cap.
+struct EvictionState {
+  Evictor evictor;
+  // While the data is far above the limit: the size that commands keep it to (room.h). Otherwise 0.
+  uint64_t ceiling = 0;
+};
+
+// What one thread keeps for one key group.
+struct GroupState {
+  EvictionState eviction;
+  uint64_t copy_hits = 0;  // served from hot copies, and not yet added to a partition's counters
+};
+
 // Returns the lowest level that `loglevel` lets through.
 env::LogLevel LogMinimum(const config::Options& options);
 
@@ -147,6 +160,7 @@ struct ExecutorState {
   }
   // Applies `loglevel` after `config` has changed.
   void AdoptLogLevel();
+  void AdoptGroups(const std::shared_ptr<const KeyGroups>& adopted);
   // Installs new routes. Wakes the commands that wait for a slot, and ends the blocked commands
   // whose keys are now served elsewhere.
   void AdoptRoutes(cluster::SlotRoutes routes);
@@ -208,9 +222,11 @@ struct ExecutorState {
   bool monitored = false;                       // a client is in MONITOR mode
   bool decodes_payload = false;                 // long_payload.h
   Prng eviction_random;
-  Evictor evictor;
-  // While the node is far above maxmemory: the size that commands keep it to (room.h). Otherwise 0.
-  uint64_t eviction_ceiling = 0;
+  EvictionState eviction;
+  // By AdoptGroups. Null: key-groups is empty. Under any lock it is also the keyspaces' object.
+  std::shared_ptr<const KeyGroups> groups;
+  std::vector<GroupState> group_states;  // by group
+  bool has_caps = false;                 // one of the groups has a cap
   BudgetView budget;
   MemoryQueues memory_queues;
   MemoryAccount own_memory;

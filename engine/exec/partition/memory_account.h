@@ -6,15 +6,14 @@
 //   M1  A partition that uses less than its `granted` bytes cannot push the node above maxmemory,
 //       because the total already includes that many bytes for the partition.
 
-#include <algorithm>
-#include <cstddef>
 #include <cstdint>
-#include <vector>
 
 #include "engine/base/check.h"
 #include "engine/env/executor.h"
 #include "engine/exec/partition/buffer_account.h"
+#include "engine/exec/partition/group_account.h"
 #include "engine/exec/partition/locks/shared_sum.h"
+#include "engine/exec/partition/victim_counts.h"
 
 namespace norn {
 
@@ -23,15 +22,15 @@ namespace norn {
 struct MemoryShare {
   uint64_t counted = 0;  // the bytes that the total includes for this share
   uint64_t granted = 0;  // the size up to which the partition may grow unchecked; at most `counted`
-  // The values last published by NoteVictims and NoteGarbage.
+  // The values last published by VictimCounts::Note and NoteGarbage.
   uint32_t victims = 0;
   bool has_garbage = false;
 };
 
 class MemoryAccount {
  public:
-  // Required before NoteVictims and VictimsIn, and before several executors use the account.
-  void SetPartitionCount(uint32_t count) { victims_.assign(count, {kVictimsBias}); }
+  // Required before victims() is used, and before several executors use the account.
+  void SetPartitionCount(uint32_t count) { victims_.SetPartitionCount(count); }
 
   // Sets the share's contribution to `bytes`, resets its `granted` to 0, and returns the node's new
   // total. Requires the lock that guards `share`.
@@ -57,25 +56,9 @@ class MemoryAccount {
     return partitions_with_garbage_.Add(executor, 0) != 0;
   }
 
-  // Publishes the number of the partition's keys that the eviction policy may evict, if it has
-  // changed by more than 1/32. Requires the partition's lock.
-  void NoteVictims(env::Executor& executor, uint32_t partition, MemoryShare& share, size_t keys) {
-    const auto now = static_cast<uint32_t>(std::min<size_t>(keys, UINT32_MAX));
-    const uint32_t before = share.victims;
-    if (__builtin_expect(std::max(now, before) - std::min(now, before) <= before / 32, 1)) return;
-    share.victims = now;
-    CHECK(partition < victims_.size());
-    const uint64_t found =
-        executor.CompareAndSwap(&victims_[partition], before + kVictimsBias, now + kVictimsBias);
-    CHECK(found == before + kVictimsBias);
-    if (before == 0 || now == 0) partitions_with_victims_.Add(executor, now == 0 ? -1 : 1);
-  }
-  // Returns the number that NoteVictims has published. Requires no lock.
-  size_t VictimsIn(env::Executor& executor, uint32_t partition) {
-    CHECK(partition < victims_.size());
-    return LoadWord(executor, &victims_[partition]) - kVictimsBias;
-  }
-  bool HasVictims(env::Executor& executor) { return partitions_with_victims_.Load(executor) != 0; }
+  // The keys that eviction may take when the node is full.
+  VictimCounts& victims() { return victims_; }
+  GroupAccount& groups() { return groups_; }
 
   // The bytes that running requests have taken, and the sum of the open permits
   // (memory/request_memory.h).
@@ -87,17 +70,14 @@ class MemoryAccount {
   BufferAccount& buffers() { return buffers_; }
 
  private:
-  // Keeps the words of victims_ above 0, for the reason given at SharedSum::NeverZero.
-  static constexpr uint64_t kVictimsBias = 1;
-
   // These three counters are NeverZero because Lua's allocator and destructors add to them.
   SharedSum sum_{SharedSum::NeverZero()};
   SharedSum requests_{SharedSum::NeverZero()};
   SharedSum permits_{SharedSum::NeverZero()};
   SharedSum partitions_with_garbage_;
-  SharedSum partitions_with_victims_;
   BufferAccount buffers_;
-  std::vector<env::SharedWord> victims_;  // by partition
+  VictimCounts victims_;
+  GroupAccount groups_;
 };
 
 }  // namespace norn

@@ -18,6 +18,11 @@ size_t CopiedBytesMax(const ExecutorState& state) {
                           maxmemory / kMaxmemoryPerCopiedByte / state.env.executor().Count());
 }
 
+void CountCopyHit(ExecutorState& state, DbIndex db, std::string_view key) {
+  ++state.stats.hot_copy_hits;
+  if (state.groups != nullptr) ++state.group_states[state.groups->GroupOf(db, key)].copy_hits;
+}
+
 }  // namespace
 
 CopyReader::CopyReader(ExecutorState& state, Runner& runner)
@@ -53,7 +58,7 @@ bool CopyReader::ServeGet(const CommandRef& command, Session& session, ReplyWrit
   if (!value || !IsStillAllowed(command, session)) return false;
   const size_t reply_before = reply.out().whole_bytes();
   reply.Bulk(*value);
-  ++state_.stats.hot_copy_hits;
+  CountCopyHit(state_, session.db, command.words[1]);
   runner_.FinishRead(command, session, reply_before, reply);
   return true;
 }
@@ -138,7 +143,7 @@ bool CopyReader::ReplyToMget(const CommandRef& command, std::span<const Read> re
   for (const Read& read : reads) {
     StringScratch scratch;
     if (read.copy) {
-      ++state_.stats.hot_copy_hits;
+      CountCopyHit(state_, session.db, read.key.bytes);
       reply.Bulk(*read.copy);
     } else if (const EntryRef found =
                    state_.keyspaces[read.partition]->db(session.db).Find(read.key, moment)) {

@@ -132,7 +132,7 @@ bool HasIndexes(const ExecutorState& state) {
                            !ServesAtAGlance(command, state_, instant()) ||
                            (writes && !session.from_primary && !ConditionFor(session).usual());
   if (__builtin_expect(asked_again, 0) && RefusesLate(command, session, reply)) return;
-  if (!session.executing && !HasMemory(command, session.db, reply)) return;  // EXEC has checked
+  if (!session.executing && !HasMemory(command, session, reply)) return;  // EXEC has checked
   touched_.reset();
   if (__builtin_expect(session.executing, 0)) FindTouched(command);
   const WallTime now = stopped_ && command.spec->placement == Placement::kHome ? told_ : wall();
@@ -616,10 +616,12 @@ void Runner::Fail(const CommandSpec& spec, std::string_view text, ReplyWriter& r
   CountErrors(reply);
 }
 
-bool Runner::HasMemory(const CommandRef& command, DbIndex db, ReplyWriter& reply) {
+bool Runner::HasMemory(const CommandRef& command, const Session& session, ReplyWriter& reply) {
   if (!CountsWrites(state_)) return true;
+  if (state_.has_caps && command.spec->Has(kDenyOom) && !FitsCaps(command, session, reply))
+    return false;
   if (FitsMemory(*command.spec, HeldBy(command))) return true;
-  if (!command.spec->Has(kDenyOom) && !KeepsHashInMemory(command, db, state_)) return true;
+  if (!command.spec->Has(kDenyOom) && !KeepsHashInMemory(command, session.db, state_)) return true;
   Refuse(command.spec, OutOfMemoryText(state_), reply);
   return false;
 }

@@ -178,6 +178,9 @@ class Runner final : private ReplyPace, public EvictionHost {
   bool FitsMemory(const CommandSpec& spec, std::span<const uint32_t> partitions);
   // Evicts as needed, and tells whether the partitions are within maxmemory.
   bool HasRoom(std::span<const uint32_t> partitions, bool grows = true);
+  // Evicts for the caps of `groups`, and returns those that refuse writes. Requires state.has_caps,
+  // and at least one partition.
+  GroupSet FullGroups(GroupSet groups, std::span<const uint32_t> partitions);
   // Tells whether the request, or for EXEC its transaction, needs a permit before it runs.
   bool NeedsPermit(const CommandRef& command, const Session& session) const {
     const size_t bytes = command.request_bytes + session.transaction.queued_bytes;
@@ -287,7 +290,9 @@ class Runner final : private ReplyPace, public EvictionHost {
   // Returns true, with the error replied, if LateRefusal or a replica's memory refuses the command.
   bool RefusesLate(const CommandRef& command, Session& session, ReplyWriter& reply);
   // Returns false, with the error replied, if memory is full and nothing can be evicted.
-  bool HasMemory(const CommandRef& command, DbIndex db, ReplyWriter& reply);
+  bool HasMemory(const CommandRef& command, const Session& session, ReplyWriter& reply);
+  // As HasMemory, for the caps of key groups. Requires state.has_caps.
+  bool FitsCaps(const CommandRef& command, const Session& session, ReplyWriter& reply);
   void Handle(CommandContext& context, const CommandRef& command);
   // ---- commands that need much memory at once (runner_growth.cc) ----
   // Returns what the request's permit must cover, or 0 if it needs none.

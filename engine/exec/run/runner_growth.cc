@@ -1,5 +1,5 @@
 // The part of Runner that asks for a command's memory (request_memory.h), and makes room for its
-// data (growth.h).
+// data (growth.h, group_caps.h).
 //
 // A handler cannot evict, because it holds references to entries. So it replies that it lacks
 // memory, and changes nothing. The runner then evicts, takes the reply back and runs the command
@@ -18,6 +18,7 @@
 #include "engine/exec/admit/command_service.h"
 #include "engine/exec/admit/gates.h"
 #include "engine/exec/memory/admission.h"
+#include "engine/exec/memory/group_caps.h"
 #include "engine/exec/memory/memory_budget.h"
 #include "engine/exec/memory/tier_account.h"
 #include "engine/exec/run/runner.h"
@@ -183,6 +184,29 @@ uint64_t Runner::HandlerMemory::Reserve(uint64_t needed, std::string* error) {
   RestartClock();
   Run(command, context.session, context.reply);
   return true;
+}
+
+// ---- the caps of key groups ----
+
+[[gnu::noinline]] bool Runner::FitsCaps(const CommandRef& command, const Session& session,
+                                        ReplyWriter& reply) {
+  if (session.from_primary) return true;
+  const GroupSet grown = CappedGroupsGrownBy(*command.spec, command.Words(), session.db, state_);
+  const std::span<const uint32_t> held = HeldBy(command);
+  const GroupSet full = grown == 0 || held.empty() ? 0 : FullGroups(grown, held);
+  if (full == 0) return true;
+  Refuse(command.spec, RefuseForCap(state_, full, held.front(), CapError::kOom), reply);
+  return false;
+}
+
+GroupSet Runner::FullGroups(GroupSet groups, std::span<const uint32_t> partitions) {
+  // Nothing is evicted during a pause. A paused write checks its memory after the pause.
+  if (state_.condition.replica || state_.PauseInForce().mode != PauseMode::kNone) return 0;
+  const Room room = MakeRoomInGroups(state_, *this, partitions, groups,
+                                     EvictionLimit(state_.options().maxmemory_eviction_tenacity),
+                                     RoomFor::kGrowth);
+  evicted_units_ += room.units;
+  return room.full_groups;
 }
 
 // ---- making room ----

@@ -1,8 +1,11 @@
 // MEMORY: where the memory is. MEMORY USAGE is with the commands that touch keys.
 
+#include <memory>
 #include <string>
 
 #include "engine/base/work.h"
+#include "engine/command/access.h"
+#include "engine/command/key_reports.h"
 #include "engine/command/node_control.h"
 #include "engine/command/replies.h"
 #include "engine/families/server/memory_report.h"
@@ -12,6 +15,8 @@
 
 namespace norn::handlers {
 namespace {
+
+constexpr std::string_view kNoKeyReports = "ERR this node gives no reports on its keys";
 
 void Number(ReplyWriter& reply, std::string_view name, uint64_t value) {
   reply.Bulk(name);
@@ -140,6 +145,31 @@ void MemoryMallocStats(CommandContext& c) {
                                memory.resident_bytes));
 }
 
+void MemoryGroups(CommandContext& c) {
+  KeyReportControl* const reports = c.node.key_reports();
+  if (reports == nullptr) return c.reply.Error(kNoKeyReports);
+  ReplyGroups(reports->Groups(), c.reply);
+}
+
+void MemoryPrefixes(CommandContext& c) {
+  const auto databases = static_cast<uint32_t>(c.options.databases);
+  if (!c.session.unrestricted &&
+      !MayReadEveryKey(*c.session.user, {*c.spec, c.words, c.session.db.value, databases})) {
+    return c.reply.Error("NOPERM MEMORY PREFIXES needs the right to read every key");
+  }
+  PrefixesRequest request;
+  if (const std::string_view error = ParsePrefixesRequest(c.words, &request); !error.empty())
+    return c.reply.Error(error);
+  KeyReportControl* const reports = c.node.key_reports();
+  if (reports == nullptr) return c.reply.Error(kNoKeyReports);
+  const std::shared_ptr<const PrefixReport> report =
+      request.under.empty()
+          ? reports->Prefixes()
+          : std::make_shared<const PrefixReport>(reports->PrefixesUnder(request.under));
+  const Duration age = c.node.env().clock().Now() - report->made_at;
+  ReplyPrefixes(request, *report, age, reports->Groups(), c.reply);
+}
+
 // What norn itself holds back goes to the allocator, which returns pages to the system on its own schedule.
 void MemoryPurge(CommandContext& c) {
   c.node.OnEveryShard([](uint32_t, Keyspace& keyspace) {
@@ -153,8 +183,13 @@ void MemoryHelp(CommandContext& c) {
   ReplyHelp(c, {
                    "DOCTOR",
                    "    What looks wrong about the use of memory.",
+                   "GROUPS",
+                   "    The keys, memory and counters of each group of key-groups.",
                    "MALLOC-STATS",
                    "    What the allocator tells.",
+                   "PREFIXES [PREFIX <prefix>] [COUNT <count>]",
+                   "    The <count> prefixes (default: 20) that take the most memory, up to their",
+                   "    first colon after <prefix>.",
                    "PURGE",
                    "    Free what waits to be freed.",
                    "STATS",

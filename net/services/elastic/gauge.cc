@@ -56,8 +56,11 @@ Duration Gauge::BusyTime() {
 void Gauge::CountMemoryRefusals() {
   std::vector<uint64_t> counts(context_.node.executor_count());
   OnEveryExecutor(context_.executor(), context_.node.executor_count(), [&](uint32_t i) {
-    const auto& errors = context_.node.state(i).stats.errors;
-    if (const auto found = errors.find("OOM"); found != errors.end()) counts[i] = found->second;
+    const ExecutorStats& stats = context_.node.state(i).stats;
+    const auto found = stats.errors.find("OOM");
+    // The cluster does not grow for the cap of a key group.
+    if (found != stats.errors.end())
+      counts[i] = found->second - std::min(found->second, stats.oom_errors_of_caps);
   });
   const uint64_t count = std::accumulate(counts.begin(), counts.end(), uint64_t{0});
   if (count > std::exchange(memory_refusals_, count)) {
