@@ -65,4 +65,3 @@ jobs:
           name: logs-${{ matrix.tier }}
           path: |
             norn/build/ci/*.log
-            norn/build/ci/*_fuzz-*

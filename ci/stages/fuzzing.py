@@ -7,7 +7,7 @@ import tempfile
 
 import steps
 
-SERVER_DIRECTORIES = ("engine", "net", "server")
+DIRECTORIES = ("engine", "net", "server", "scenarios")
 # KEPT/TARGET/* are seeds of that target. An input that once failed belongs there.
 KEPT = "ci/stages/corpus"
 # Further seeds.
@@ -19,9 +19,8 @@ INPUTS_DEFAULT = 5000
 INPUTS = {"config_file_fuzz": 300, "log_incident_fuzz": 200, "scenario_file_fuzz": 200, "site_fuzz": 200, "stored_graph_fuzz": 500}
 
 
-def targets(simulator: bool = True) -> list[str]:
-    """simulator: also the targets in `scenarios`, which need the simulator compiled with sanitizers."""
-    return sorted(os.path.basename(path).removesuffix(".cc") for top in (*SERVER_DIRECTORIES, *(["scenarios"] if simulator else []))
+def targets() -> list[str]:
+    return sorted(os.path.basename(path).removesuffix(".cc") for top in DIRECTORIES
                   for path in glob.glob(f"{top}/**/*_fuzz.cc", recursive=True))
 
 

@@ -142,7 +142,7 @@ def builds_ahead(run, stages):
     builds = {"release": lambda: ninja("release", ["norn-server", "norn-sim"]),
               "units": lambda: ninja("release", unit_targets(release_rungs(run.tier))),
               "simulate": lambda: releases_command(run) if run.tier == Tier.FULL else ["true"],
-              "debug": lambda: ninja("debug", debug_targets(run.tier)), "tsan": lambda: ninja("tsan", tsan_targets())}
+              "debug": lambda: ninja("debug", debug_targets()), "tsan": lambda: ninja("tsan", tsan_targets())}
     # With the trap the shell waits for an interrupted build, whose CPU time would otherwise not be counted.
     return ["sh", "-c", " && ".join(["trap 'exit 130' INT", *(shlex.join(argv()) for stage, argv in builds.items() if stage in stages)])]
 
@@ -324,9 +324,7 @@ def sanitized_rungs():
     return [rung for rung in tested_rungs() if rung not in SIMULATING_RUNGS]
 
 
-def debug_targets(tier):
-    if tier < Tier.FULL:
-        return ["norn-server", *fuzzing.targets(simulator=False)]
+def debug_targets():
     return ["norn-server", "norn-sim", *unit_targets(sanitized_rungs()), *fuzzing.targets()]
 
 
@@ -336,17 +334,14 @@ def abuse(run, preset):
 
 
 def stage_debug(run):
-    """clang's address and undefined behaviour sanitizers: abuse of the server; --full: unit tests, seeds, a sample of planted mistakes"""
-    if not build(run, "debug", *debug_targets(run.tier)):
+    """clang's address and undefined behaviour sanitizers: abuse of the server, unit tests, seeds, a sample of planted mistakes"""
+    if not build(run, "debug", *debug_targets()):
         return
-    if run.tier < Tier.FULL:
-        abuse(run, "debug")
-    else:
-        run.together([functools.partial(abuse, run, "debug"), functools.partial(unit_tests, run, "debug", sanitized_rungs(), gentle=True)])
-        run.together([functools.partial(run.step, "ci/plants --sample", ["ci/plants", "--sample", "--jobs", "1", "--simulator",
-                                                                         "build/debug/norn-sim"], parse=steps.plant_counts, env=SANITIZER_ENV),
-                      *(functools.partial(simulate, run, "debug", story, "1..20" if run.long else "1..1", jobs=1)
-                        for story in SANITIZED_STORIES)])
+    run.together([functools.partial(abuse, run, "debug"), functools.partial(unit_tests, run, "debug", sanitized_rungs(), gentle=True)])
+    run.together([functools.partial(run.step, "ci/plants --sample", ["ci/plants", "--sample", "--jobs", "1", "--simulator",
+                                                                     "build/debug/norn-sim"], parse=steps.plant_counts, env=SANITIZER_ENV),
+                  *(functools.partial(simulate, run, "debug", story, "1..20" if run.long else "1..1", jobs=1)
+                    for story in SANITIZED_STORIES)])
 
 
 def stage_thorough(run):
@@ -388,14 +383,12 @@ def stage_tsan(run):
 
 
 def stage_fuzz(run):
-    """the server's fuzz targets, by count; --full: the simulator's too, and then each for a while from its saved corpus"""
-    targets = fuzzing.targets(simulator=run.tier == Tier.FULL)
+    """the fuzz targets, by count, and then each for a while from its saved corpus"""
+    targets = fuzzing.targets()
     if not targets or not build(run, "debug", *targets):
         run.fail("fuzz targets exist and build")
         return
     run.together([functools.partial(fuzzing.by_count, run, target) for target in targets])
-    if run.tier < Tier.FULL:
-        return
     if build(run, "release", "norn-server"):
         run.check("fuzzing of values begins with values of every type", fuzz_seeds.made)
     seconds = 600 if run.long else 3

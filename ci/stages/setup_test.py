@@ -37,7 +37,7 @@ class BareSystem(unittest.TestCase):
     def test_each_section_of_a_tier_includes_those_before_it(self):
         self.stub("bin/apt-get")
         probes = ["ccache", "libgtest-dev", "git", "clang-22", "haproxy", "umoci", "qemu-user"]
-        for section, count in ((["run"], 1), (["test"], 2), (["gate"], 4), (["full"], 6), ([], 6)):
+        for section, count in ((["run"], 1), (["test"], 2), (["gate"], 3), (["full"], 6), ([], 6)):
             missing = self.call("ci/install", "--list", *section).split()
             self.assertEqual([name for name in missing if name in probes], probes[:count])
         self.assertIn("unknown argument", self.call("ci/install", "--list", "nosuch", code=1))

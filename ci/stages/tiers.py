@@ -17,15 +17,15 @@ SECTIONS = {Tier.QUICK: "test", Tier.GATE: "gate", Tier.FULL: "full"}
 # depends on the machine. A stage that no tier names is run by --long, --only and ci/nightly.
 BUDGETS_MINUTES = {
     Tier.QUICK: {"checks": 1, "release": 23, "process": 1, "units": 12, "simulate": 3},
-    Tier.GATE: {"checks": 5, "release": 23, "process": 9, "units": 19, "simulate": 7, "debug": 15, "fuzz": 2},
+    Tier.GATE: {"checks": 5, "release": 23, "process": 9, "units": 19, "simulate": 7},
     Tier.FULL: {"checks": 5, "release": 23, "process": 11, "kubernetes": 3, "units": 19, "simulate": 16, "package": 3, "debug": 40,
                 "determinism": 2, "fuzz": 5},
 }
 
 LEFT_OUT = {
-    Tier.QUICK: "ci/test --gate adds the other unit and process tests, more seeds, explore, format, lint, the sanitized server and fuzzing",
-    Tier.GATE: "ci/test --full adds applications, newer peers, upgrades, the browser, Kubernetes, packaging, the sanitized simulator and "
-               "unit tests, planted bugs and hashes across compilers",
+    Tier.QUICK: "ci/test --gate adds the other unit and process tests, more seeds, explore, format and lint",
+    Tier.GATE: "ci/test --full adds applications, newer peers, upgrades, the browser, Kubernetes, packaging, sanitizers, fuzzing, "
+               "planted bugs and hashes across compilers",
 }
 
 

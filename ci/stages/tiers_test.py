@@ -24,7 +24,7 @@ def chosen(*flags):
 class Flags(unittest.TestCase):
     def test_each_tier_has_the_stages_of_the_one_before(self):
         self.assertEqual(chosen(), (Tier.QUICK, ["checks", "release", "process", "units", "simulate"]))
-        self.assertEqual(chosen("--gate"), (Tier.GATE, [*chosen()[1], "debug", "fuzz"]))
+        self.assertEqual(chosen("--gate"), (Tier.GATE, chosen()[1]))
         self.assertEqual(set(run_tests.STAGES) - set(chosen("--full")[1]), {"lint", "plants", "thorough", "tsan"})
 
     def test_the_runner_starts_with_only_the_standard_library(self):
@@ -59,10 +59,10 @@ class Commands(unittest.TestCase):
 
     def test_each_command_begins_in_its_tier(self):
         lowest = {Tier.QUICK: ["check_sizes", "build/release [^&\n]*net_test", "smoke.toml --seeds 1.."],
-                  Tier.GATE: ["check_format", "check_lint.py --new", "scenarios_test", "explore --seeds", r"--seeds 1\.\.[2-9]", "build/debug",
-                              r"process_tests.py --jobs 4(\n|$)", "abuse", "resp_parser_fuzz .*-runs="],
+                  Tier.GATE: ["check_format", "check_lint.py --new", "scenarios_test", "explore --seeds", r"--seeds 1\.\.[2-9]",
+                              r"process_tests.py --jobs 4(\n|$)"],
                   Tier.FULL: ["(?<!`)ci/releases(?!.*--check)", "upgrade/rolling", "build/debug [^&\n]*norn-sim", "build/debug [^&\n]*_test",
-                              "site_fuzz", "valkey-server", "ci/plants"]}
+                              "abuse", "resp_parser_fuzz .*-runs=", "site_fuzz", "valkey-server", "ci/plants"]}
         for tier in Tier:
             commands = self.commands(tier)
             for begins, patterns in lowest.items():
