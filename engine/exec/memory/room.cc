@@ -25,6 +25,9 @@ constexpr uint64_t kBatchesPerLimit = 16384;
 // A command leaves eviction from a locked partition to later commands, while the node exceeds its
 // limit by less than this fraction.
 constexpr uint64_t kDeferralsPerLimit = 256;
+// Upkeep leaves a group that exceeds its cap by less than this fraction to the group's next write. So
+// a group that nobody writes to keeps its keys.
+constexpr uint64_t kIdleExcessPerCap = 128;
 // Upkeep evicts other keys in place of those of a partition that stays locked for this long.
 constexpr int64_t kUpkeepPatienceMs = 100;
 // The limit of the default tenacity. A longer limit is the operator's choice, and excuses a long
@@ -279,7 +282,8 @@ Room MakeRoomInGroups(ExecutorState& state, EvictionHost& host, std::span<const 
   Room all;
   ForEachIndex(groups & state.groups->capped(), [&](uint32_t group) {
     const uint64_t bytes = state.memory->groups().BytesOf(state.env.executor(), group);
-    if (bytes < (*state.groups)[group].cap_bytes) {
+    const uint64_t cap_bytes = (*state.groups)[group].cap_bytes;
+    if (bytes < cap_bytes + (purpose == RoomFor::kUpkeep ? cap_bytes / kIdleExcessPerCap : 0)) {
       state.group_states[group].eviction.ceiling = 0;
       return;
     }
