@@ -4,10 +4,14 @@
 import os
 import subprocess
 import sys
+import threading
 import unittest
+import uuid
 from collections.abc import Iterator
+from concurrent.futures import ThreadPoolExecutor
 from contextlib import contextmanager
 
+import redis
 from harness import ServerCase, require_application, wait_for
 from node_client_test import NODE, install_client
 
@@ -17,7 +21,7 @@ LIMIT_S = 90
 PYTHON = "/usr/bin/python3" if os.path.exists("/usr/bin/python3") else sys.executable
 
 
-class Applications(ServerCase):
+class ApplicationCase(ServerCase):
     def setUp(self) -> None:
         require_application("Celery, RQ, Sidekiq, BullMQ, PHP and Django")
         super().setUp()
@@ -51,6 +55,21 @@ class Applications(ServerCase):
                     process.kill()
                     process.wait()
 
+    def run_sidekiq(self, **more: str) -> None:
+        out = os.path.join(self.server.folder, "out")
+        jobs = os.path.join(HERE, "sidekiq_jobs.rb")
+
+        def done() -> bool:
+            if not os.path.exists(out):
+                return False
+            with open(out, encoding="ascii") as lines:
+                return sorted(lines) == ["again 2\n", "later 1\n", "now 1\n"]
+        self.ask("ruby", jobs, OUT=out, **more)
+        with self.worker("sidekiq", "-r", jobs, "-c", "2", OUT=out, **more):
+            wait_for(done, "each job, done once", LIMIT_S)
+
+
+class Applications(ApplicationCase):
     def test_celery_with_results_schedules_retries_and_chords(self) -> None:
         with self.worker(PYTHON, "-m", "celery", "-A", "celery_tasks", "worker", "--pool", "threads", "-c", "4"):
             self.assertEqual(self.ask(PYTHON, "-c", """
@@ -62,17 +81,7 @@ print(add.delay(2, 3).get(**wait), add.apply_async((4, 5), countdown=1).get(**wa
 """), "5 9 2 90 13")
 
     def test_sidekiq_with_schedules_and_retries(self) -> None:
-        out = os.path.join(self.server.folder, "out")
-        jobs = os.path.join(HERE, "sidekiq_jobs.rb")
-
-        def done() -> bool:
-            if not os.path.exists(out):
-                return False
-            with open(out, encoding="ascii") as lines:
-                return sorted(lines) == ["again 2\n", "later 1\n", "now 1\n"]
-        self.ask("ruby", jobs, OUT=out)
-        with self.worker("sidekiq", "-r", jobs, "-c", "2", OUT=out):
-            wait_for(done, "each job, done once", LIMIT_S)
+        self.run_sidekiq()
 
     def test_rq_with_schedules_and_retries(self) -> None:
         url = f"redis://127.0.0.1:{self.server.port}/3"
@@ -103,6 +112,45 @@ print([job.result for job in jobs], bad.get_status(), bad.retries_left)
     def test_bullmq_with_delays_retries_priorities_and_flows(self) -> None:
         install_client()
         self.assertEqual(self.ask("node", os.path.join(NODE, "queues.js"), str(self.server.port)), "ok")
+
+
+class JobsBesideACache(ApplicationCase):
+    """The server is full, and a cache keeps evicting, while the jobs run."""
+
+    FLAGS = {"maxmemory": "16mb", "key-groups": "cache:* 0 evict bull:* 0 noeviction db=1 0 noeviction"}
+
+    @contextmanager
+    def flood(self) -> Iterator[None]:
+        is_over = threading.Event()
+
+        def evicted(client: redis.Redis) -> int:
+            return int(client.info("stats")["evicted_keys"])
+
+        def write(client: redis.Redis) -> None:
+            while not is_over.wait(0.005):
+                client.mset({f"cache:{uuid.uuid4()}": b"x" * 4000 for _ in range(25)})
+        with redis.Redis(port=self.server.port) as client, ThreadPoolExecutor(1) as pool:
+            before = evicted(client)
+            writer = pool.submit(write, client)
+            try:
+                wait_for(lambda: evicted(client) > before, "a full cache", LIMIT_S)
+                yield
+            finally:
+                is_over.set()
+            writer.result()
+
+    def test_sidekiq_does_each_job_and_does_not_warn(self) -> None:
+        with self.flood():
+            self.run_sidekiq(NORN_DB="1")
+        with open(os.path.join(self.server.folder, "worker.log"), encoding="utf-8") as log:
+            self.assertNotRegex(log.read(), "(?i)evict")
+
+    def test_bullmq_does_each_job_and_does_not_warn(self) -> None:
+        install_client()
+        with self.flood():
+            done = subprocess.run(["node", os.path.join(NODE, "queues.js"), str(self.server.port)], capture_output=True, text=True,
+                                  timeout=LIMIT_S, check=False)
+        self.assertEqual((done.stdout, done.stderr), ("ok\n", ""))
 
 
 if __name__ == "__main__":

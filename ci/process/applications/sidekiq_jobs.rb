@@ -1,8 +1,8 @@
 # Jobs of the Sidekiq test; the worker loads this file, and `ruby sidekiq_jobs.rb` asks for one of each kind.
-# NORN_PORT: the server; OUT: the file to which each job that is done adds a line.
+# NORN_PORT and NORN_DB: the server and its database; OUT: the file to which each job that is done adds a line.
 require "sidekiq"
 
-redis = { url: "redis://127.0.0.1:#{ENV.fetch("NORN_PORT")}/0" }
+redis = { url: "redis://127.0.0.1:#{ENV.fetch("NORN_PORT")}/#{ENV.fetch("NORN_DB", "0")}" }
 Sidekiq.configure_client { |config| config.redis = redis }
 Sidekiq.configure_server do |config|
   config.redis = redis
