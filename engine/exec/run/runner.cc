@@ -718,11 +718,13 @@ void Runner::Account(const CommandRef& command, Session& session, Duration took,
   const auto slow_us = static_cast<uint64_t>(options.commandlog_execution_slower_than);
   const auto request_max = static_cast<uint64_t>(options.commandlog_request_larger_than);
   const auto reply_max = static_cast<uint64_t>(options.commandlog_reply_larger_than);
-  const auto took_us = static_cast<uint64_t>(took.micros());
-  const bool logged =
-      took_us >= slow_us || command.request_bytes >= request_max || reply_bytes >= reply_max;
-  if (__builtin_expect(!logged, 1) || command.spec->Has(kSkipCommandLog)) return;
-  if (took_us >= slow_us) Log(CommandLogKind::kSlow, command, session, took.micros());
+  // An upper bound of the microseconds, which takes a shift instead of a division.
+  const uint64_t took_us_max = static_cast<uint64_t>(took.ns) / 512;
+  const bool may_log =
+      took_us_max >= slow_us || command.request_bytes >= request_max || reply_bytes >= reply_max;
+  if (__builtin_expect(!may_log, 1) || command.spec->Has(kSkipCommandLog)) return;
+  if (static_cast<uint64_t>(took.micros()) >= slow_us)
+    Log(CommandLogKind::kSlow, command, session, took.micros());
   if (command.request_bytes >= request_max) {
     Log(CommandLogKind::kLargeRequest, command, session,
         static_cast<int64_t>(command.request_bytes));
