@@ -15,12 +15,15 @@
 #include "engine/base/check.h"
 #include "engine/base/number.h"
 #include "engine/base/words.h"
+#include "engine/command/access.h"
 #include "engine/command/errors.h"
 #include "engine/command/hot_keys.h"
+#include "engine/command/key_reports.h"
 #include "engine/session/endpoint_ids.h"
 #include "net/endpoint/hub.h"
 #include "net/endpoint/whole/raw_replies.h"
 #include "net/endpoint/whole/whole_commands.h"
+#include "net/peer/key_report_replies.h"
 
 namespace norn::net::endpoint {
 namespace {
@@ -67,15 +70,23 @@ NodeCalls CallsOfUnknownOwners(Request& request) {
            "-CLUSTERDOWN Some slots have no owner: the command reached only the known nodes\r\n"}};
 }
 
-NodeCalls AskEveryPrimary(Request& request) {
+enum class Repeats : uint8_t { kByRow, kFreely };
+
+NodeCalls AskEveryPrimary(Request& request, const NodeArgs& args, Repeats repeats) {
   const NodeCalls unknown = CallsOfUnknownOwners(request);
   NodeCalls calls;
   for (const MapNode* shard : request.hub().map().shards()) {
-    calls.push_back({Target::PrimaryOf(shard->slots.front().first), ArgsOfRequest(request)});
+    calls.push_back({.to = Target::PrimaryOf(shard->slots.front().first),
+                     .args = args,
+                     .repeatable = repeats == Repeats::kFreely});
   }
   if (!calls.empty()) request.Ask(calls, Instant::Never());
   calls.insert(calls.end(), unknown.begin(), unknown.end());
   return calls;
+}
+
+NodeCalls AskEveryPrimary(Request& request) {
+  return AskEveryPrimary(request, ArgsOfRequest(request), Repeats::kByRow);
 }
 
 // Returns false if no call has failed. The error names the node, unless all have failed alike.
@@ -270,6 +281,63 @@ void MergeHotKeys(Request& request) {
 
 void ResetHotKeys(Request& request) { ReplyIfAllSucceeded(request, AskAboutHotKeys(request)); }
 
+// ---- key groups and prefixes ----
+
+// Returns each primary's reply, parsed by `parse`. A sum that lacks a primary would pass for the whole, so one failure fails the command.
+// nullopt: the error is replied.
+template <typename Report>
+std::optional<std::vector<Report>> AskForKeyReports(Request& request, const NodeArgs& args,
+                                                    std::optional<Report> (*parse)(const Reply&)) {
+  NodeCalls calls = AskEveryPrimary(request, args, Repeats::kFreely);
+  for (Call& call : calls) {
+    if (call.reply.starts_with("-ERR unknown subcommand"))
+      call.reply = "-ERR This report needs norn 0.8.0 or later at every primary\r\n";
+  }
+  if (ReplyErrorOfNode(request, calls)) return std::nullopt;
+  std::vector<Report> reports;
+  for (const Call& call : calls) {
+    const std::optional<Reply> reply = ParseReply(call.reply);
+    std::optional<Report> report = reply ? parse(*reply) : std::nullopt;
+    if (!report) return request.reply().Error(kUnexpectedReply), std::nullopt;
+    reports.push_back(*std::move(report));
+  }
+  return reports;
+}
+
+void SumKeyGroups(Request& request) {
+  const auto reports = AskForKeyReports(request, ArgsOfRequest(request), ParseGroupsReply);
+  if (!reports) return;
+  std::vector<GroupReport> groups;
+  for (const std::vector<GroupReport>& report : *reports) AddGroupReports(report, groups);
+  ReplyGroups(groups, request.reply());
+}
+
+// A prefix can be large in the cluster without being among the largest of any node, so each node is asked for all its rows.
+void SumKeyPrefixes(Request& request) {
+  const Session& session = request.session();
+  const auto databases = static_cast<uint32_t>(request.hub().state().options().databases);
+  const bool may_read =
+      session.unrestricted ||
+      MayReadEveryKey(*session.user, {request.spec(), request.args(), session.db.value, databases});
+  PrefixesRequest wanted;
+  if (!may_read || !ParsePrefixesRequest(request.args(), &wanted).empty())
+    return request.RunHere();  // for its error
+  NodeArgs args = ArgsOfRequest(request);
+  args.insert(args.end(), {"COUNT", request.Keep(std::to_string(PrefixTable::kRowsMax))});
+  auto replies = AskForKeyReports(request, args, ParsePrefixesReply);
+  if (!replies) return;
+  std::vector<PrefixReport> reports;
+  std::vector<GroupReport> groups;
+  Duration age;
+  for (PrefixesReply& reply : *replies) {
+    reports.push_back(std::move(reply.report));
+    AddGroupReports(reply.groups, groups);
+    age = std::max(age, reply.age);
+  }
+  wanted.under = {};  // the nodes' rows begin with it
+  ReplyPrefixes(wanted, SumPrefixReports(reports), age, groups, request.reply());
+}
+
 // ---- clients ----
 
 // `args` end with a filter. Older nodes have no endpoint, and refuse the option that says so.
@@ -385,6 +453,8 @@ constexpr NodeCommand kNodeCommands[] = {
     {"hotkeys|reset", ResetHotKeys},
     {"lastsave", OldestSave},
     {"latency|reset", SumOverNodes},
+    {"memory|groups", SumKeyGroups},
+    {"memory|prefixes", SumKeyPrefixes},
     {"memory|purge", ChangeEveryNode},
     {"save", SaveEveryShard},
     {"script|kill", KillScripts},
