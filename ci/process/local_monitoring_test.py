@@ -15,10 +15,11 @@ class LocalMonitoring(LocalCase):
     def test_every_alert_has_its_metrics_and_a_failed_save_is_not_steady(self):
         port = free_port()
         parent = self.start({"elastic-shards": "1..1", "target-sync-replicas": "1", "metrics-port": str(port), "save": "3600 1",
-                             "archive-url": "archive"})
+                             "archive-url": "archive", "key-groups": "cache:* 0 evict", "metrics-key-prefixes": "yes"})
         parent.await_rest(1)
+        self.assertEqual(parent.ask("SET", "cache:large", "x" * 2_000_000), "OK")
         with open(os.path.join(ROOT, "server/package/norn.alerts.yaml"), encoding="utf-8") as file:
-            asked = set(re.findall(r"\bnorn_[a-z_]+", file.read()))
+            asked = {*re.findall(r"\bnorn_[a-z_]+", file.read()), "norn_key_prefix_keys"}
 
         def missing():
             found = samples(get(port, "/metrics")[2])

@@ -74,7 +74,7 @@ class DashboardAndAlerts(ClusterCase):
     def test_they_ask_for_metrics_that_nodes_have(self):
         ports = [free_port() for _ in range(4)]
         flags = {"appendonly": "yes", "target-sync-replicas": "1", "elastic-shards": "3..3", "elastic-paused": "yes",
-                 "archive-url": self.path("archive")}
+                 "archive-url": self.path("archive"), "key-groups": "cache:* 0 evict", "metrics-key-prefixes": "yes"}
         servers = [self.node(flags={"metrics-port": str(port), **flags}) for port in ports]
         self.create(servers[:3], 0)
         self.assertEqual(servers[3].ask("CLUSTER", "MEET", HOST, str(servers[0].port)), "OK")
@@ -84,6 +84,8 @@ class DashboardAndAlerts(ClusterCase):
         wait_for(lambda: get(ports[3], "/ready")[0] == 200, "the replica is ready")
         wait_for(lambda: "norn_replica_lag_seconds" in get(ports[0], "/metrics")[2], "its primary tells of it")
         wait_for(lambda: "norn_elastic_nodes" in get(ports[0], "/metrics")[2], "the controller has made a plan")
+        self.assertEqual(servers[0].ask("SET", "cache:{b}", "x" * 2_000_000), "OK")
+        wait_for(lambda: "norn_key_prefix_keys" in get(ports[0], "/metrics")[2], "a scrape has the key's prefix")
         servers[0].ask("GET")  # an error
         there = {name for port in ports for name, *_ in samples(get(port, "/metrics")[2])}
         for name in ("norn.dashboard.json", "norn.alerts.yaml"):

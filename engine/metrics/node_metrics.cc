@@ -509,7 +509,7 @@ std::string AllFields(const InfoFacts& facts) {
 }  // namespace
 
 std::string NodeMetrics(const InfoFacts& facts, std::string_view more_info, MetricFormat format,
-                        std::span<const ChildFigures> children) {
+                        std::span<const ChildFigures> children, std::span<const KeyFigures> keys) {
   const std::string info = AllFields(facts);
   Fields fields = FieldsOf(more_info);
   fields.merge(FieldsOf(info));
@@ -520,6 +520,7 @@ std::string NodeMetrics(const InfoFacts& facts, std::string_view more_info, Metr
   for (const ChildFigures& child : children) nodes.push_back({child.name, FieldsOf(child.info)});
   AddFields(nodes, out);
   AddDatabases(facts, out);
+  AddKeyMetrics(keys, out);
   AddReplicas(nodes, out);
   AddWaitingClients(facts.stats, out);
   AddErrors(facts, out);

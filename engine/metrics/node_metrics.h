@@ -7,6 +7,7 @@
 
 #include "engine/families/server/info.h"
 #include "engine/metrics/exposition.h"
+#include "engine/metrics/key_metrics.h"
 
 namespace norn {
 
@@ -18,7 +19,8 @@ struct ChildFigures {
 
 // `more_info`: the lines of CLUSTER INFO and of INFO search, which `facts` lack. The samples of `children` have the label `node`.
 std::string NodeMetrics(const InfoFacts& facts, std::string_view more_info, MetricFormat format,
-                        std::span<const ChildFigures> children = {});
+                        std::span<const ChildFigures> children = {},
+                        std::span<const KeyFigures> keys = {});
 
 struct Readiness {
   bool loading = false;

@@ -57,6 +57,16 @@ groups:
         for: 5m
         labels: {severity: warning}
         annotations: {summary: "{{ $labels.instance }}{{ with $labels.node }} ({{ . }}){{ end }} uses more than 90% of maxmemory"}
+      # A group that evicts is always near its cap, and so is its copy on a replica.
+      - alert: NornKeyGroupNearCap
+        expr: norn_key_group_memory_bytes / (norn_key_group_max_bytes > 0) > 0.9 unless norn_key_group_evicted_keys_total > 0 unless on (job, instance, node) norn_primary_link_up
+        for: 5m
+        labels: {severity: warning}
+        annotations: {summary: "The key group {{ $labels.group }} on {{ $labels.instance }}{{ with $labels.node }} ({{ . }}){{ end }} uses more than 90% of its cap"}
+      - alert: NornKeyGroupFull
+        expr: norn_key_group_full == 1 or increase(norn_key_group_rejected_writes_total[5m]) > 0
+        labels: {severity: critical}
+        annotations: {summary: "The key group {{ $labels.group }} on {{ $labels.instance }}{{ with $labels.node }} ({{ . }}){{ end }} refuses writes at its cap"}
       - alert: NornConnectionsRefused
         expr: increase(norn_connections_rejected_total[5m]) > 0
         labels: {severity: warning}

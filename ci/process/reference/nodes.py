@@ -39,12 +39,15 @@ def add_standalone_pair(reports: Reports, folder: str) -> None:
     """A primary with every optional feature that needs no certificate, and its replica."""
     primary_metrics, replica_metrics = free_port(), free_port()
     features = {"appendonly": "yes", "archive-url": f"{folder}/archive", "hotkeys-top-k": "4", "min-replicas-to-write": "1",
-                "repl-diskless-sync-delay": "0", "save": "", "metrics-port": str(primary_metrics)}
+                "repl-diskless-sync-delay": "0", "save": "", "metrics-port": str(primary_metrics),
+                "key-groups": "cache:* 0 evict", "metrics-key-prefixes": "yes"}
     with Server(features, threads=1) as primary:
         with Server({"replicaof": f"{HOST} {primary.port}", "extended-redis-compatibility": "yes", "save": "",
                      "metrics-port": str(replica_metrics)}, threads=1) as replica:
             wait_for(lambda: replica.info("replication")["master_link_status"] == "up", "the replica has synced")
             wait_for(lambda: primary.ask("SET", "key", "value") == "OK", "the primary takes writes")
+            primary.ask("SET", "cache:large", "x" * 2_000_000)  # the metrics name only large prefixes
+            primary.ask("MEMORY", "PREFIXES")  # a scrape serves the last report
             primary.ask("LPOP", "key")  # an error, for errorstats
             for server, metrics_port in ((primary, primary_metrics), (replica, replica_metrics)):
                 reports.add_info(server.port)

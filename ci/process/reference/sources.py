@@ -7,9 +7,9 @@ import re
 
 from harness import ROOT
 
-METRICS_SOURCE = "engine/metrics/node_metrics.cc"
+METRICS_SOURCE = "engine/metrics/*_metrics.cc"
 # NODESTATUS formats these as INFO does, but only norn-server --status reads them.
-NODESTATUS_FIELDS = {"status_endpoint", "status_voter_table", "status_norn_rules", "min_replicas_to_write"}
+NODESTATUS_FIELDS = {"status_endpoint", "status_voter_table", "status_norn_rules", "status_key_groups", "min_replicas_to_write"}
 
 
 @functools.lru_cache(maxsize=None)

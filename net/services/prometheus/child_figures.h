@@ -10,8 +10,14 @@
 
 namespace norn::net {
 
-// Asks all other nodes of `view` at once, and leaves out those that do not answer within two seconds. Executor 0; parks.
-std::vector<ChildFigures> AskChildFigures(env::Env& env, PeerPool& pool,
-                                          const cluster::Topology& view);
+// Both vectors have an element for each child.
+struct FiguresOfChildren {
+  std::vector<ChildFigures> info;
+  std::vector<KeyFigures> keys;
+};
+
+// Asks all other nodes of `view` at once, and leaves out the figures that do not arrive within two seconds. Executor 0; parks.
+FiguresOfChildren AskChildFigures(env::Env& env, PeerPool& pool, const cluster::Topology& view,
+                                  bool with_prefixes);
 
 }  // namespace norn::net

@@ -292,16 +292,24 @@ HttpResponse MetricsServer::Scrape(const HttpRequest& request) {
       config::Lower(request.headers).find("application/openmetrics-text") != std::string::npos;
   HttpResponse response{.type = open ? kOpenMetricsType : kPrometheusType};
   const config::Options& options = node_.state(0).options();
-  std::vector<ChildFigures> children;
+  const bool with_prefixes = options.metrics_key_prefixes;
+  FiguresOfChildren children;
   if (cluster_ != nullptr && options.endpoint_only &&
       options.elastic_provider == config::ElasticProvider::kLocal) {
-    children = AskChildFigures(node_.env(), *peers_, cluster_->view());
+    children = AskChildFigures(node_.env(), *peers_, cluster_->view(), with_prefixes);
   }
+  KeyReportControl& reports = *node_.key_reports();
+  const bool walks_keys = with_prefixes && !node_.state(0).condition.loading;
+  std::vector<KeyFigures> keys = std::move(children.keys);
+  keys.push_back({.node = "",
+                  .groups = reports.Groups(),
+                  .prefixes = walks_keys ? reports.LastPrefixes() : nullptr});
   const NodeStats stats = node_.GatherStatsInPassing();
   env::Clock& clock = node_.env().clock();
   UseInfo(node_, stats, clock.Wall(), clock.Now(), ~InfoSections{0}, [&](const InfoFacts& facts) {
-    response.body = NodeMetrics(
-        facts, more_info, open ? MetricFormat::kOpenMetrics : MetricFormat::kPrometheus, children);
+    response.body =
+        NodeMetrics(facts, more_info, open ? MetricFormat::kOpenMetrics : MetricFormat::kPrometheus,
+                    children.info, keys);
   });
   return response;
 }
