@@ -95,8 +95,10 @@ absl::StatusOr<int> RunStatus(const ToolCall& call, const config::Config& config
   return RunWithIdleNode(config, [&](Node& node) {
     ToolDialer dialer(node.env(), config, call.login);
     if (absl::Status status = dialer.Prepare(); !status.ok()) return FailStatusTool(status);
-    const net::status::Target target{call.login.servers.front().address, dialer.ForLinks(),
-                                     dialer.nodes_use_tls()};
+    const net::status::Target target{.address = call.login.servers.front().address,
+                                     .dialer = dialer.ForLinks(),
+                                     .tls = dialer.nodes_use_tls(),
+                                     .wants_prefixes = !call.Has("--web")};
     return ReportStatus(node.env(), call, target);
   });
 }

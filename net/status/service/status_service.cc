@@ -103,6 +103,7 @@ void StatusService::ReplyStatus(bool only_self, const Session& session, ReplyWri
     const config::Options& options = node_.state(0).options();
     fields += fmt::format("norn_version:{}\r\ncluster_enabled:{:d}\r\nmin_replicas_to_write:{}\r\n",
                           kVersion, cluster_ != nullptr, MinReplicasOf(options));
+    fields += fmt::format("status_key_groups:{}\r\n", options.key_groups.size());
     const cluster::Member* const member =
         cluster_ == nullptr ? nullptr : cluster_->started_member();
     if (member == nullptr) return;

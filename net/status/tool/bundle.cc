@@ -143,9 +143,12 @@ absl::Status WriteBundle(env::Env& env, const Target& target, const ClusterStatu
   absl::Status result = disk.MakeDir(directory);
   result.Update(disk.MakeDir(path(kBundleNodesDirectory)));
   if (!result.ok()) return result;
-  result.Update(disk.Replace(path("status.txt"), StatusText(status)));
-  result.Update(disk.Replace(path("status.html"), StatusPage(status)));
-  result.Update(disk.Replace(path(kBundleStatusFile), StatusJson(status)));
+  ClusterStatus shared = status;
+  shared.prefixes.reset();
+  shared.prefixes_are_late = false;
+  result.Update(disk.Replace(path("status.txt"), StatusText(shared)));
+  result.Update(disk.Replace(path("status.html"), StatusPage(shared)));
+  result.Update(disk.Replace(path(kBundleStatusFile), StatusJson(shared)));
   if (status.layout.is_cluster)
     result.Update(disk.Replace(path(kBundleLayoutFile), ListingText(status)));
   env.executor().Park(env.clock().Now() + kRecorderDelay);

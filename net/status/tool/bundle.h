@@ -1,5 +1,5 @@
 #pragma once
-// Collects what an investigation needs into one directory, without secrets or values:
+// Collects what an investigation needs into one directory, without secrets, values, or key prefixes other than those of key-groups:
 //
 //   status.txt, status.json, status.html
 //   nodes.conf, norn.conf    the layout, and the settings of a primary

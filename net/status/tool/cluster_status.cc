@@ -11,6 +11,7 @@
 #include "engine/base/check.h"
 #include "engine/base/sha256.h"
 #include "engine/cluster/vote/fitting_voters.h"
+#include "net/status/tool/key_usage.h"
 #include "net/status/tool/problems.h"
 #include "net/wire/address_text.h"
 
@@ -302,6 +303,7 @@ ClusterStatus StatusOf(const Target& target, const std::deque<NodeReport>& repor
   for (const LayoutNode& node : status.layout.nodes) status.unassigned -= node.line.slots;
   status.losses = SingleLosses(status.layout);
   status.failovers = MergedFailovers(reports);
+  SumKeyUsage(status);
   FindOutages(reports, status);
   FindWarnings(status);
   std::ranges::stable_sort(status.problems, {}, [](const Problem& problem) {

@@ -4,6 +4,7 @@
 
 #include <absl/functional/function_ref.h>
 #include <deque>
+#include <optional>
 #include <span>
 #include <string>
 #include <string_view>
@@ -85,6 +86,10 @@ struct ClusterStatus {
   std::vector<Problem> problems = {};  // the worst first
   std::vector<Loss> losses = {};
   std::vector<Failover> failovers = {};  // the latest first
+  // The sums of the primaries; nullopt unless all have reported.
+  std::optional<std::vector<GroupReport>> key_groups = {};
+  std::optional<PrefixReport> prefixes = {};  // only the rows of NameablePrefixes
+  bool prefixes_are_late = false;             // a primary was still walking its keys
 };
 
 // Sets the votes of nodes that do not report them: Valkey's, or those that norn nodes settle on.

@@ -371,6 +371,26 @@ TEST_F(StatusOfReports, AHundredShardsFitOneScreenWithTheTroubledOneFirst) {
   EXPECT_LT(text.find("\n100: "), text.find("\n1: "));
 }
 
+TEST_F(StatusOfReports, KeyUsageIsShownOnlyIfAllPrimariesHaveReportedIt) {
+  Create(2);
+  std::deque<NodeReport> reports = Reports();
+  const KeySums sums = {.keys = 5, .bytes = 600'000};
+  for (NodeReport& report : reports) {
+    report.key_groups =
+        std::vector<GroupReport>{{.group = {.name = "a*"}, .sums = sums, .counters = {}}};
+    report.prefixes =
+        PrefixReport{.total = sums, .rows = {{DbIndex{0}, "shop:", sums}}, .made_at = {}};
+  }
+  EXPECT_EQ(Of(reports).key_groups.value().at(0).sums.keys, 10U);
+  EXPECT_EQ(Of(reports).prefixes.value().rows.at(0).sums.keys, 10U);
+  reports[2].prefixes.reset();
+  reports[2].prefixes_are_late = true;
+  EXPECT_THAT(StatusText(Of(reports)), HasSubstr("still being counted"));
+  EXPECT_THAT(StatusJson(Of(reports)), HasSubstr(R"("prefixes":null)"));
+  reports[2].key_groups.reset();
+  EXPECT_THAT(StatusJson(Of(reports)), HasSubstr(R"("key_groups":null)"));
+}
+
 }  // namespace
 
 }  // namespace norn::net::status

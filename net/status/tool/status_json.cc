@@ -153,25 +153,48 @@ JsonText FailoverJson(const ClusterStatus& status, const Failover& failover) {
        {"duration_ms", failover.duration_ms < 0 ? JsonText(nullptr) : failover.duration_ms}});
 }
 
+JsonText KeyGroupJson(const GroupReport& row) {
+  return JsonObject({{"group", row.group.name},
+                     {"policy", config::GroupPolicyName(row.group.policy)},
+                     {"keys", row.sums.keys},
+                     {"memory_bytes", row.sums.bytes},
+                     {"memory_max_bytes", row.group.cap_bytes},
+                     {"hits", row.counters.hits},
+                     {"misses", row.counters.misses},
+                     {"evicted_keys", row.counters.evicted_keys},
+                     {"rejected_writes", row.counters.rejected_writes},
+                     {"full_primaries", row.full}});
+}
+
+JsonText PrefixJson(const PrefixRow& row) {
+  return JsonObject({{"db", row.db.value},
+                     {"prefix", row.prefix},
+                     {"keys", row.sums.keys},
+                     {"expiring_keys", row.sums.deadlines},
+                     {"memory_bytes", row.sums.bytes}});
+}
+
 }  // namespace
 
 std::string StatusJson(const ClusterStatus& status) {
   const auto of_status = [&status](auto to_json) {
     return std::bind_front(to_json, std::cref(status));
   };
-  const JsonText json =
-      JsonObject({{"schema", kStatusSchema},
-                  {"time", IsoTime(status.unix_ms)},
-                  {"verdict", NameOf(status.verdict)},
-                  {"summary", Summary(status)},
-                  {"problems", JsonArray(status.problems, ProblemJson)},
-                  {"exposure", JsonArray(ExposureLines(status))},
-                  {"shards", ShardsJson(status)},
-                  {"unassigned_slots", SlotsJson(status.unassigned)},
-                  {"nodes", JsonArray(NodeRows(status), of_status(NodeJson))},
-                  {"votes", VotesJson(status)},
-                  {"losses", JsonArray(status.losses, of_status(LossJson))},
-                  {"failovers", JsonArray(status.failovers, of_status(FailoverJson))}});
+  const JsonText json = JsonObject(
+      {{"schema", kStatusSchema},
+       {"time", IsoTime(status.unix_ms)},
+       {"verdict", NameOf(status.verdict)},
+       {"summary", Summary(status)},
+       {"problems", JsonArray(status.problems, ProblemJson)},
+       {"exposure", JsonArray(ExposureLines(status))},
+       {"shards", ShardsJson(status)},
+       {"unassigned_slots", SlotsJson(status.unassigned)},
+       {"nodes", JsonArray(NodeRows(status), of_status(NodeJson))},
+       {"key_groups", status.key_groups ? JsonArray(*status.key_groups, KeyGroupJson) : nullptr},
+       {"prefixes", status.prefixes ? JsonArray(status.prefixes->rows, PrefixJson) : nullptr},
+       {"votes", VotesJson(status)},
+       {"losses", JsonArray(status.losses, of_status(LossJson))},
+       {"failovers", JsonArray(status.failovers, of_status(FailoverJson))}});
   return json.text() + "\n";
 }
 

@@ -7,6 +7,7 @@
 #include <optional>
 #include <span>
 #include <vector>
+#include "net/status/tool/key_usage.h"
 #include "net/status/tool/status_text.h"
 #include "net/wire/json_text.h"
 
@@ -39,6 +40,7 @@ polyline{fill:none;stroke:var(--plot);stroke-width:2;vector-effect:non-scaling-s
 figure{margin:0 0 8px;display:grid;grid-template-columns:auto 1fr;gap:0 6px}figcaption{grid-column:1/3}figure svg{border:solid #888;border-width:0 0 1px 1px}
 .x,.y{display:flex;justify-content:space-between;font-size:11px;opacity:.75;white-space:nowrap}.y{flex-direction:column;text-align:right;line-height:1}
 figure .x{grid-column:2}.x.bars{justify-content:space-around}.key{color:var(--c)}
+.usage{display:flex;flex-wrap:wrap;justify-content:space-between;align-items:baseline;gap:0 12px;margin:0 0 8px}rect.cap{opacity:.3}
 )";
 
 std::string_view ColorOf(const ClusterStatus& status, size_t node) {
@@ -261,7 +263,7 @@ std::string StatusPage(const ClusterStatus& status, const Timeline* timeline) {
     html += ProblemsHtml(status) +
             SectionHtml("exposure", "What a failure can lose", ExposureLines(status)) +
             ZonesHtml(status, rows) + SlotsHtml(status) + PlotsHtml(status, rows, timeline) +
-            "<div class=columns>" +
+            KeyUsageHtml(status) + "<div class=columns>" +
             SectionHtml("survival", "What it would survive", SurvivalLines(status)) +
             EventsHtml(status, timeline) + "</div>" + NodesHtml(status, rows) +
             SectionHtml("tiers", "Values on SSD", TierLines(status));

@@ -11,6 +11,7 @@
 #include "engine/cluster/slots/slot_migration.h"
 #include "engine/elastic/round.h"
 #include "engine/families/server/info.h"
+#include "net/status/tool/key_usage.h"
 #include "net/status/tool/problems.h"
 #include "net/wire/utc_time.h"
 
@@ -236,6 +237,19 @@ void AppendProblems(std::string& out, std::span<const Problem> problems) {
     out += fmt::format("  --json lists {} more.\n", problems.size() - kShownProblemsMax);
 }
 
+void AppendTable(std::string& out, const TextTable& table) {
+  if (table.empty()) return;
+  std::vector<std::string> lines(table.size());
+  for (size_t column = 0; column < table[0].size(); ++column) {
+    size_t width = 0;
+    for (const auto& row : table) width = std::max(width, row[column].size());
+    for (size_t i = 0; i < table.size(); ++i)
+      lines[i] += fmt::format("{:<{}}  ", table[i][column], width);
+  }
+  out += '\n';
+  for (const std::string& line : lines) AppendLine(out, line);
+}
+
 void AppendNodes(std::string& out, const ClusterStatus& status) {
   std::vector<NodeRow> rows = NodeRows(status);
   if (rows.size() > kShownRowsMax) {
@@ -250,16 +264,7 @@ void AppendNodes(std::string& out, const ClusterStatus& status) {
                              [&trouble](const NodeRow& row) { return -trouble[row.shard]; });
     rows.resize(kShownRowsMax);
   }
-  const TextTable table = NodeTable(status, rows);
-  std::vector<std::string> lines(table.size());
-  for (size_t column = 0; column < table[0].size(); ++column) {
-    size_t width = 0;
-    for (const auto& row : table) width = std::max(width, row[column].size());
-    for (size_t i = 0; i < table.size(); ++i)
-      lines[i] += fmt::format("{:<{}}  ", table[i][column], width);
-  }
-  out += '\n';
-  for (const std::string& line : lines) AppendLine(out, line);
+  AppendTable(out, NodeTable(status, rows));
   if (rows.size() < status.nodes.size())
     out +=
         fmt::format("--json, --html and --web list {} more.\n", status.nodes.size() - rows.size());
@@ -448,6 +453,10 @@ std::string StatusText(const ClusterStatus& status) {
   AppendProblems(out, status.problems);
   AppendSection(out, "What a failure can lose", ExposureLines(status));
   AppendNodes(out, status);
+  AppendTable(out, KeyGroupTable(status));
+  AppendTable(out, KeyPrefixTable(status));
+  if (status.prefixes_are_late)
+    out += "\nThe key prefixes are still being counted. A later status will list them.\n";
   AppendSection(out, "Values on SSD", Shortened(TierLines(status), kShownTiersMax));
   AppendSection(out, "What it would survive", SurvivalLines(status));
   if (!status.failovers.empty()) out += "\nLast failovers\n";

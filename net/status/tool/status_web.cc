@@ -66,6 +66,7 @@ void ServeBrowser(std::unique_ptr<env::Stream> stream, const std::string& page, 
 
 void ServeStatusPage(env::Env& env, const Target& target, env::Listener& listener) {
   CHECK(NamesLoopback(listener.LocalAddress()));
+  CHECK(!target.wants_prefixes);  // the page has no login
   Timeline timeline;
   std::vector<NodeAddress> known;
   std::string page;

@@ -12,7 +12,9 @@
 #include "engine/base/number.h"
 #include "engine/base/status.h"
 #include "engine/fiber/spawn.h"
+#include "engine/metrics/nameable_prefixes.h"
 #include "net/endpoint/whole/whole_commands.h"
+#include "net/peer/key_report_replies.h"
 #include "net/wire/address_text.h"
 
 namespace norn::net::status {
@@ -39,6 +41,11 @@ bool TakesWrites(const NodeReport& primary) {
          primary.Number("sync_writes_refused") == 0;
 }
 
+bool HasPrefixesToReport(const NodeReport& report) {
+  return report.has_key_reports() && !report.is_endpoint && report.error.empty() &&
+         report.Text("role") == "master" && (report.at.id.empty() || ClaimsSlots(report));
+}
+
 class Survey {
  public:
   Survey(env::Env& env, const Target& target)
@@ -57,6 +64,8 @@ class Survey {
       if (report.Text("master_link_status") == "up" &&
           report.Number("slave_repl_offset") < goal.offset)
         Spawn([this, &report, goal] { report.is_lagging = StaysBehind(report, goal); });
+      if (target_.wants_prefixes && HasPrefixesToReport(report))
+        Spawn([this, &report] { ReadPrefixes(report); });
     }
     if (!FindRivalPrimaries(reports_).empty()) Spawn([this] { ConfirmRivals(); });
     Await();
@@ -228,6 +237,21 @@ class Survey {
     const std::vector<Reply> pairs = link.Ask(get).elements;
     for (size_t i = 0; i + 1 < pairs.size(); i += 2)
       report.settings[pairs[i].text] = pairs[i + 1].text;
+    if (!report.has_key_reports()) return;
+    report.key_groups = report.has_key_groups() ? ParseGroupsReply(link.Ask({"MEMORY", "GROUPS"}))
+                                                : std::vector<GroupReport>();
+  }
+
+  // The walk of the keys may outlast the survey, so it has its own link, and begins once all else was read.
+  void ReadPrefixes(NodeReport& report) {
+    auto link = ServerLink::Open(env_, target_.dialer, report.at.address,
+                                 std::min(until_, env_.clock().Now() + kNodeAnswersWithin));
+    if (!link.ok()) return;
+    const std::string count = std::to_string(kRowsForNaming);
+    std::optional<PrefixesReply> reply =
+        ParsePrefixesReply(link->Ask({"MEMORY", "PREFIXES", "COUNT", count}));
+    if (reply) report.prefixes = std::move(reply->report);
+    report.prefixes_are_late = !link->status().ok();
   }
 
   void FollowReplication(const NodeReport& report) {

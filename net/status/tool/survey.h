@@ -7,6 +7,7 @@
 #include <string>
 #include <string_view>
 #include <vector>
+#include "engine/command/key_reports.h"
 #include "net/peer/server_link.h"
 #include "net/status/model/failover_history.h"
 #include "net/status/model/layout.h"
@@ -24,12 +25,14 @@ inline constexpr Duration kLagWatchedMin = Duration::Seconds(1);
 inline constexpr std::string_view kComparedSettings[] = {
     "appendonly",        "appendfsync",        "no-appendfsync-on-rewrite", "save",
     "maxmemory",         "maxmemory-policy",   "min-replicas-to-write",     "target-sync-replicas",
-    "min-sync-replicas", "durability-max-lag", "cluster-node-timeout"};
+    "min-sync-replicas", "durability-max-lag", "cluster-node-timeout",      "key-groups"};
 
 struct Target {
   std::string address;  // of any node or endpoint
   Dialer dialer = {};
   bool tls = false;  // the dialer speaks TLS to the nodes' own ports
+  bool wants_prefixes =
+      false;  // the primaries are asked for MEMORY PREFIXES, which may walk all their keys
 };
 
 struct NodeAddress {
@@ -48,6 +51,9 @@ struct NodeReport {
   // Returns the number of keys in all databases; nullopt if the node has not answered INFO.
   std::optional<int64_t> Keys() const;
   bool is_forgotten() const { return Text("cluster_recovery_wait") == "forgotten"; }
+  // Tells whether the node is known to have MEMORY GROUPS and MEMORY PREFIXES.
+  bool has_key_reports() const { return fields.contains("status_key_groups"); }
+  bool has_key_groups() const { return Number("status_key_groups") > 0; }
 
   NodeAddress at;
   Outcome outcome = Outcome::kNoConnection;
@@ -61,6 +67,9 @@ struct NodeReport {
   bool is_endpoint = false;
   bool is_lagging = false;  // the replica has not confirmed writes that are kLagWatchedMin old
   std::vector<Failover> failovers = {};
+  std::optional<std::vector<GroupReport>> key_groups = {};  // nullopt: not known
+  std::optional<PrefixReport> prefixes = {};  // may hold personal data: see ClusterStatus::prefixes
+  bool prefixes_are_late = false;
 };
 
 // Two nodes that both claim some slots, by their own reports. The older one takes writes, which the cluster loses when the two meet.

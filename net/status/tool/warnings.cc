@@ -8,6 +8,7 @@
 #include <string>
 #include <string_view>
 #include <vector>
+#include "net/peer/key_report_replies.h"
 #include "net/status/tool/problems.h"
 
 namespace norn::net::status {
@@ -55,12 +56,24 @@ bool FailsToPersist(const Subject& s) {
          (s.report.Text("aof_last_bgrewrite_status") == "err" && !LacksAof(s));
 }
 
+bool HidesKeyGroups(const Subject& s) {
+  return s.report.has_key_groups() && s.report.error.empty() && !s.report.key_groups;
+}
+
+// Tells whether the memory that the node cannot evict is at 98% of its limit.
 bool IsFull(const Subject& s) {
   const int64_t maxmemory = s.report.Number("maxmemory");
   const int64_t limit = maxmemory > 0 ? maxmemory : s.report.Number("maxmemory_effective");
-  return limit > 0 && (maxmemory <= 0 || s.report.Text("maxmemory_policy") == "noeviction") &&
-         s.report.Number("used_memory") - s.report.Number("mem_not_counted_for_evict") >=
-             limit - limit / 50;
+  const bool node_evicts = s.report.Text("maxmemory_policy") != "noeviction";
+  int64_t kept_bytes =
+      s.report.Number("used_memory") - s.report.Number("mem_not_counted_for_evict");
+  if (maxmemory > 0 && s.report.has_key_groups()) {
+    if (!s.report.key_groups) return false;
+    kept_bytes -= static_cast<int64_t>(EvictableGroupBytes(*s.report.key_groups, node_evicts));
+  } else if (maxmemory > 0 && node_evicts) {
+    return false;
+  }
+  return limit > 0 && kept_bytes >= limit - limit / 50;
 }
 
 // Tells whether both the node and its primary have reported their memory, so that a missing field means 0.
@@ -102,7 +115,8 @@ std::string EffectiveSetting(const NodeReport& report, std::string_view option) 
   const auto found = report.settings.find(option);
   if (found == report.settings.end() ||
       (option.find("appendfsync") != std::string_view::npos && report.Number("aof_enabled") == 0) ||
-      (option == "maxmemory-policy" && report.Number("maxmemory") == 0) ||
+      (option == "maxmemory-policy" && report.Number("maxmemory") == 0 &&
+       !report.has_key_groups()) ||
       (option == "cluster-node-timeout" && report.Number("cluster_enabled") == 0))
     return "";
   return '"' + found->second + '"';
@@ -169,6 +183,7 @@ constexpr Warning kWarnings[] = {
     {Severity::kDegraded, "aside-files", "Files that may be the only copy of some writes were set aside on", "They are named *.aside-* in the data directory. To read one, start another server on a copy that has the name without that ending. Then remove it.", [](const Subject& s) { return s.report.Number("aside_files") > 0 || s.report.Number("cluster_aside_files") > 0; }},
     {Severity::kNote, "aside-deleted", "Files that were set aside have been deleted for aside-max-size on", "The node's log names them.", [](const Subject& s) { return s.report.Number("aside_files_deleted") > 0; }, "aside_files_deleted"},
     {Severity::kNote, "unasked", "Only the endpoint's view is shown of", "Run this command in the nodes' network to see all problems.", [](const Subject& s) { return IsOutOfReach(s) && s.through_endpoint; }},
+    {Severity::kNote, "groups-unknown", "A full key group or full memory would go unnoticed, as MEMORY GROUPS is not answered by", "Give the user +memory|groups.", HidesKeyGroups},
     {Severity::kNote, "compression-differs", "value-compression differs from the primary's on", "A node that does not compress may not hold the data of one that does. Give them the same setting.", [](const Subject& s) { return DiffersInCompression(s) && !NeedsCompression(s); }},
     {Severity::kNote, "tier-differs", "The primary keeps values on SSD, but there is no tier-dir on", "A node without it may not hold the primary's data. Give them the same setting.", [](const Subject& s) { return LacksTier(s) && !NeedsTier(s); }},
     {Severity::kNote, "tier-full", "The room for values on SSD is used up, so maxmemory-policy applies, on", "", [](const Subject& s) { return s.report.Number("tier_full") == 1; }},
@@ -192,6 +207,25 @@ std::string ErrorsOf(const ClusterStatus& status, const std::vector<size_t>& nod
           fmt::format("{}{}: {}", each.empty() ? "" : "; ", report.at.address, report.ShortError());
   }
   return each.empty() ? "" : " (" + (are_equal ? first : each) + ")";
+}
+
+void FindFullGroups(ClusterStatus& status) {
+  std::map<std::string_view, std::vector<size_t>> nodes_by_group;
+  for (size_t i = 0; i < status.nodes.size(); ++i) {
+    const auto& groups = status.nodes[i].report.key_groups;
+    if (!groups) continue;
+    for (const GroupReport& row : *groups) {
+      if (row.full != 0) nodes_by_group[row.group.name].push_back(i);
+    }
+  }
+  for (const auto& [group, nodes] : nodes_by_group) {
+    status.problems.push_back(
+        {.severity = Severity::kDegraded,
+         .code = "group-full",
+         .text = fmt::format("The key group '{}' is at its cap, and refuses new data, on {}.",
+                             group, status.NamesOf(nodes)),
+         .steps = {{"Delete keys of that group, or raise its cap in key-groups."}}});
+  }
 }
 
 // The bus refuses releases before 0.7.0. No node's view then holds for all, so the status promises no survival.
@@ -246,6 +280,7 @@ void FindWarnings(ClusterStatus& status) {
          fmt::format("{} {}{}.", warning.text, status.NamesOf(nodes), detail)});
     if (!warning.advice.empty()) status.problems.back().steps = {{std::string(warning.advice)}};
   }
+  FindFullGroups(status);
   CompareSettings(status);
   FindRefusedReleases(status);
 }
