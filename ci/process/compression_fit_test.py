@@ -105,6 +105,20 @@ class Clusters(EndpointCase):
         wait_for(lambda: migrations(source)[0]["state"] == "success", "the move", 60)
         wait_for(lambda: holds_all(target), "the target serves the keys")
 
+    def test_a_slot_move_counts_on_evictions_only_from_the_groups_that_allow_them(self) -> None:
+        source, target = self.node(flags=COMPRESSING), self.node(flags={**PLAIN, "maxmemory-policy": "allkeys-lru", "key-groups": "{a}* 0 noeviction"})
+        self.form([source, target])
+        fill(source, 200)
+        with target.wire() as wire:
+            self.assertEqual({wire.run("SET", f"{{a}}{number}", PAGE) for number in range(250)}, {"OK"})
+        move = ("CLUSTER", "MIGRATESLOTS", "SLOTSRANGE", slot_of("b"), slot_of("b"), "NODE", me(target).id)
+        self.assertEqual(source.ask(*move), "OK")
+        wait_for(lambda: "do not fit" in migrations(source)[0]["message"], "the refusal")
+        target.ask("CONFIG", "SET", "maxmemory-policy", "noeviction", "key-groups", "{a}* 0 evict")
+        self.assertEqual(source.ask(*move), "OK")
+        wait_for(lambda: migrations(source)[0]["state"] == "success", "the move", 60)
+        wait_for(lambda: target.ask("CLUSTER", "COUNTKEYSINSLOT", slot_of("b")) == 200, "the target has the keys")
+
     def test_a_shared_option_applies_before_a_start_and_a_restore(self) -> None:
         node = self.member(flags=PLAIN)
         self.form([node])

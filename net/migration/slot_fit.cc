@@ -7,12 +7,14 @@
 #include "engine/compression/value_codec.h"
 #include "engine/exec/memory/memory_budget.h"
 #include "engine/tier/capacity.h"
+#include "net/peer/key_report_replies.h"
 #include "net/wire/info_fields.h"
 
 namespace norn::net {
 namespace {
 
 constexpr size_t kFitKeysAtOnce = 1024;
+constexpr Duration kFitReplyTime = Duration::Seconds(1);
 
 struct MovedBytes {
   uint64_t stored = 0;
@@ -57,18 +59,26 @@ MovedBytes EstimateMovedBytes(ExecutorState& state, const cluster::SlotSet& slot
   return sum;
 }
 
+// Returns the bytes that eviction could free at the target, which uses `used_bytes`. Parks.
+uint64_t EvictableAtTarget(ExportLink& link, bool node_evicts, uint64_t used_bytes) {
+  const std::string_view args[] = {"MEMORY", "GROUPS"};
+  const std::optional<Reply> reply = link.RequestTarget(args, kFitReplyTime);
+  const auto groups = reply ? ParseGroupsReply(*reply) : std::nullopt;
+  if (groups && !groups->empty()) return EvictableGroupBytes(*groups, node_evicts);
+  return node_evicts ? used_bytes : 0;
+}
+
 }  // namespace
 
 std::string WhySlotsDoNotFit(MigrationContext& context, const cluster::MigrationRow& row,
                              ExportLink& link) {
-  constexpr Duration kInfoTimeout = Duration::Seconds(1);
   ExecutorState& state = context.node.state(0);
   if (!state.compressor->WasUsed() && state.tier == nullptr) return {};
   const cluster::ClusterNode* const target = context.view().Find(row.target);
   // A successor in this shard must get the slots in any case.
   if (target == nullptr || target->shard == context.view().self().shard) return {};
   const std::string_view args[] = {"INFO", "memory"};
-  const std::optional<Reply> reply = link.Request(target, args, kInfoTimeout);
+  const std::optional<Reply> reply = link.Request(target, args, kFitReplyTime);
   if (!reply || reply->IsError()) return {};
   const std::string_view info = reply->text;
   const uint64_t maxmemory = NumberOfInfo(info, "maxmemory");
@@ -86,8 +96,10 @@ std::string WhySlotsDoNotFit(MigrationContext& context, const cluster::Migration
       "they take about {} bytes here and {} at the target, where value-compression is off and {} "
       "of {} bytes are free",
       bytes.stored, bytes.plain, free_bytes, limit);
-  const bool evicts = maxmemory != 0 && FieldOfInfo(info, "maxmemory_policy") != "noeviction";
-  if (!evicts || bytes.plain > limit) return "the slots do not fit: " + sizes;
+  const bool node_evicts = FieldOfInfo(info, "maxmemory_policy") != "noeviction";
+  const uint64_t evictable = maxmemory == 0 ? 0 : EvictableAtTarget(link, node_evicts, used);
+  if (bytes.plain > SaturatingSub(limit, SaturatingSub(used, evictable)))
+    return "the slots do not fit: " + sizes;
   context.log().Warning("Slot migration {}: the slots will cause evictions: {}", row.name, sizes);
   return {};
 }

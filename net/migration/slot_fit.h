@@ -1,5 +1,6 @@
 #pragma once
 // Compressed values grow at a target that does not compress. The source asks for its room with INFO, which every release answers.
+// If that room is too small, MEMORY GROUPS tells how much the target may evict.
 
 #include <string>
 
