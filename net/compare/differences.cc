@@ -28,6 +28,7 @@ constexpr std::string_view kComparedSettings[] = {"appendfsync",
                                                   "cluster-node-timeout",
                                                   "cluster-require-full-coverage",
                                                   "databases",
+                                                  "key-groups",
                                                   "maxclients",
                                                   "maxclients-reserved",
                                                   "maxmemory",
@@ -58,6 +59,12 @@ constexpr std::string_view kGuardedCommands[] = {
 
 std::vector<std::string> SplitAtBlanks(const std::string& text) {
   return absl::StrSplit(text, ' ', absl::SkipEmpty());
+}
+
+bool HasKeyGroups(const ServerFacts& server) {
+  if (!server.settings) return false;
+  const auto found = server.settings->find("key-groups");
+  return found != server.settings->end() && !found->second.empty();
 }
 
 // Returns the value as norn would print it, or unchanged if norn rejects it.
@@ -186,6 +193,7 @@ class Comparison {
     if (needed <= limit) return findings_.notes.push_back("memory is nearly full: " + sizes);
     std::string_view outcome = "it would evict keys";
     if (coming_.Info("maxmemory_policy") == "noeviction") outcome = "it would refuse writes";
+    if (HasKeyGroups(coming_)) outcome = "it would evict keys or refuse writes, by key-groups";
     if (maxmemory == 0) outcome = "it would run out of memory";
     Differ("memory: {}: {}{}", sizes, outcome,
            has_copy ? " as the primary" : ", unless its copy turns out smaller");
