@@ -64,6 +64,9 @@ class Guides(GuideCase):
         self.assertLess(number(r"compressed_stored_bytes:(\d+)", output), number(r"compressed_plain_bytes:(\d+)", output) / 2)
         self.assertAlmostEqual(number(r"tier_cold_values:(\d+)", output), 17000, delta=1000)
 
+    def test_key_groups(self):
+        self.play("key-groups.md")
+
     def test_metering(self):
         self.play("metering.md")
 
