@@ -136,7 +136,7 @@ class OneServer(FolderCase):
         server.stop()
         with self.start(file=self.path("server.conf")).wire() as wire:
             self.assertEqual(wire.run("CONFIG", "GET", "key-groups")[1], b"bull:* 1% noeviction db=1 2mb evict")
-            wait_for(lambda: groups(wire)["bull:*"]["keys"] == 2000, "the loaded keys are counted")
+            self.assertEqual(groups(wire)["bull:*"]["keys"], 2000)
             self.assertEqual(wire.run("SET", "bull:more", 1), ErrorReply(AT_CAP.format("bull:*")))
 
 

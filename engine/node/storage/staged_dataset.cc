@@ -162,6 +162,7 @@ StagedDataset::StagedDataset(ExecutorState* const* states, Takes takes) : states
                                                    .cold_store = node.keyspaces[i]->cold_store()}));
     keyspaces_.back()->set_access_policy(node.keyspaces[i]->access_policy());
     keyspaces_.back()->set_compression(node.keyspaces[i]->compression());
+    keyspaces_.back()->set_groups(node.groups);  // so that the caps hold from the first command on
     pointers_.push_back(keyspaces_.back().get());
   }
   if (node.tier != nullptr) mover_.emplace(node, pointers_);
