@@ -303,7 +303,7 @@ norn_rung(engine/tls engine_config engine_fiber OpenSSL::SSL)
 norn_rung(engine/structs engine_base)
 norn_rung(engine/compression engine_env norn::zstd)
 norn_rung(engine/tier engine_env)
-norn_rung(engine/keyspace engine_structs engine_compression engine_tier engine_config engine_fiber)
+norn_rung(engine/keyspace engine_structs engine_compression engine_tier engine_config engine_fiber absl::flat_hash_map)
 norn_rung(engine/types engine_keyspace)
 norn_rung(engine/session engine_types engine_meter)
 # Linked statically: engine/script/read_only.cc and short_numbers.cc come between Lua's own object files.

@@ -43,7 +43,7 @@ TEST(ConfigGet, HiddenOptionsNeedTheirExactName) {
 
 TEST(ConfigGet, StarListsEverythingInTheOrderOfTheTable) {
   const auto all = Get({}, Pairs{"*"});
-  EXPECT_EQ(all.size(), 376u);
+  EXPECT_EQ(all.size(), 378u);
   EXPECT_THAT(all.front(), Pair("bind", "* -::*"));
 }
 

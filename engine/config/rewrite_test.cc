@@ -272,6 +272,8 @@ std::vector<std::string> ArbitraryForm(std::string_view name) {
   if (name == "replicaof") return {"::1", "70"};
   if (name == "elastic-shards") return {*rc::gen::element<std::string>("", "3", "1..500")};
   if (name == "latency-tracking-info-percentiles") return {"12.5", "99.999"};
+  if (name == "key-groups")
+    return *rc::gen::element(List{""}, List{"a:*", "1mb", "evict", "db=0", "7%", "noeviction"});
   if (name == "dir") return {*rc::gen::element<std::string>("/a b", "sub", "/x/../y")};
   List addresses = {"-" + ArbitraryText()};  // bind, rdma-bind
   if (*rc::gen::arbitrary<bool>()) addresses.push_back("127.0.0.1");

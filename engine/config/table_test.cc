@@ -16,7 +16,7 @@ namespace {
 // cluster-config-save-behavior and cluster-announce-client-(tls-)port, Redis' cluster-bus-port-protected-mode, and norn's own threads,
 // fiber-stack-size, client-output-buffer-ceiling, rdb-write-version, bf.bloom-redis-format, module-replies, metrics-port, metrics-bind,
 // five of synchronous replication, six of search, seven of time series, 23 of endpoints, Sentinel, secrets and seeds, and 15 of Valkey 9.2.
-constexpr size_t kVisibleNames = 376;
+constexpr size_t kVisibleNames = 378;
 constexpr size_t kHiddenNames = 21;
 
 // The words of a file for what CONFIG GET prints.
