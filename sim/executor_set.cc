@@ -492,7 +492,8 @@ Duration ExecutorSet::RunOne(size_t index) {
   current_ = index;
   ++lane.steps;
   ++steps_;
-  const WorkMeter work(lane.preempted ? lane.preempted_work : 0);
+  const uint64_t earlier_work = lane.preempted ? lane.preempted_work : 0;
+  const WorkMeter work(earlier_work);
   if (run_task) {
     trace_.Add(TraceKind::kTaskStep, node_, static_cast<uint16_t>(index),
                static_cast<uint64_t>(cost.ns), lane.tasks_in - lane.tasks_out);
@@ -505,6 +506,7 @@ Duration ExecutorSet::RunOne(size_t index) {
     lane.fibers->RunOne(std::exchange(lane.preempted, false) ? lane.preempted_at : 0);
   }
   lane.preempted_work = work.units();
+  work_units_ += work.units() - earlier_work;
   if (measures_) lane.owed = lane.owed + cost;
   if (work.units() > longest_turn_.units) longest_turn_ = {work.units(), index, scheduler_.now()};
   current_ = kNone;

@@ -141,6 +141,8 @@ class ExecutorSet final : public env::MeteredExecutor,
     Instant at;
   };
   const Turn& longest_turn() const { return longest_turn_; }
+  // Returns the work of all executors and incarnations.
+  uint64_t work_units() const { return work_units_; }
   SimClock& clock() { return clock_; }
 
   // Wakes a fiber of executor `lane`, from anywhere.
@@ -241,6 +243,7 @@ class ExecutorSet final : public env::MeteredExecutor,
   std::vector<WorldSleep> sleeps_;
   SharedWrites shared_writes_;
   Turn longest_turn_;
+  uint64_t work_units_ = 0;
   size_t current_ = kNone;
   uint32_t incarnation_ = 0;
   uint64_t steps_ = 0;
