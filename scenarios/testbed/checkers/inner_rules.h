@@ -6,7 +6,7 @@
 //   id         A node that starts from a snapshot with its old data id has every write that it acknowledged.
 //   tables     Once a majority has accepted a successor of a voter table, no other successor is accepted in a later round.
 //
-// The check has one more rule, `index`, which needs the node itself: scenarios/testbed/nodes/index_audit.h.
+// Two more rules, `index` and `groups`, need the node itself: index_audit.h and group_audit.h of scenarios/testbed/nodes.
 //
 // Pure.
 

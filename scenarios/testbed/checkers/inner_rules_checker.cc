@@ -1,4 +1,4 @@
-// `inner_rules`: applies inner_rules.h and nodes/index_audit.h to each node after each of its steps.
+// `inner_rules`: applies inner_rules.h, nodes/index_audit.h and nodes/group_audit.h to each node after each of its steps.
 
 #include <fmt/format.h>
 #include <memory>
@@ -27,6 +27,10 @@ class InnerRulesChecker final : public Checker {
       if (const std::optional<std::string> wrong = host.AuditIndexes()) {
         context_.Examine(CheckId::kInnerRules,
                          wrong->empty() ? "" : fmt::format("index: on node{} {}", node, *wrong));
+      }
+      if (const std::optional<std::string> wrong = host.AuditGroups()) {
+        context_.Examine(CheckId::kInnerRules,
+                         wrong->empty() ? "" : fmt::format("groups: on node{} {}", node, *wrong));
       }
     }
   }

@@ -121,7 +121,8 @@ constinit const std::array<CheckRow, kCheckCount> kChecks = {{
      "promise"},
     {CheckId::kInnerRules, "inner_rules", scope::kAll & ~scope::kStandalone,
      "at every step, no node acknowledges more than its disk has, a data id returns only "
-     "with its data, a voter table has one successor, and a search index equals its keys",
+     "with its data, a voter table has one successor, and search indexes and key groups "
+     "agree with the keys",
      MakeInnerRulesChecker},
     {CheckId::kShortTurns, "short_turns", scope::kAll,
      "between two yields no thread does more housekeeping than its clients may wait for",

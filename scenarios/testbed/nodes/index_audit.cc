@@ -37,9 +37,7 @@ uint64_t ChangesOf(const ExecutorState& first, const search::Catalog& catalog) {
 }
 
 bool IsAtRest(const ExecutorState& first, const search::Catalog& catalog) {
-  for (uint32_t shard = 0; shard < first.shard_count; ++shard) {
-    if (!first.partitions[shard]->lock().IsFreeAtRest()) return false;
-  }
+  if (!AreAllPartitionsFree(first)) return false;
   return std::ranges::all_of(catalog.entries, [](const search::CatalogEntry& entry) {
     return entry.live != nullptr && entry.live->StateAtRest() != nullptr;
   });
@@ -103,6 +101,13 @@ std::string CompareIndex(const ExecutorState& first, const search::CatalogEntry&
 }
 
 }  // namespace
+
+bool AreAllPartitionsFree(const ExecutorState& first) {
+  for (uint32_t partition = 0; partition < first.shard_count; ++partition) {
+    if (!first.partitions[partition]->lock().IsFreeAtRest()) return false;
+  }
+  return true;
+}
 
 std::optional<std::string> IndexAudit::Look(const ExecutorState& first) {
   if (first.indexes == nullptr || !first.indexes->active()) return std::nullopt;

@@ -13,6 +13,9 @@ struct ExecutorState;
 
 namespace norn::scenarios {
 
+// Tells whether no partition of the node is locked. Call it between two steps.
+bool AreAllPartitionsFree(const ExecutorState& first);
+
 class IndexAudit {
  public:
   // `first` is the state of the node's executor 0. Returns what differs, or ""; nullopt if nothing was compared, because nothing has

@@ -22,6 +22,7 @@
 #include "net/module/peek.h"
 #include "net/module/simulated_options.h"
 #include "net/node_host.h"
+#include "scenarios/testbed/nodes/group_audit.h"
 #include "scenarios/testbed/nodes/index_audit.h"
 #include "scenarios/testbed/nodes/memory_limit.h"
 #include "scenarios/testbed/nodes/stream_probe.h"
@@ -159,6 +160,10 @@ class NornServer : public Server {
     return index_audit_.Look(host_->node().state(0));
   }
 
+  std::optional<std::string> AuditGroups() override {
+    return group_audit_.Look(host_->node().state(0));
+  }
+
   std::optional<StreamState> stream_state() override {
     if (host_ == nullptr) return std::nullopt;
     return StreamStateOf(*host_);
@@ -213,6 +218,7 @@ class NornServer : public Server {
   const ServerOptions options_;
   std::unique_ptr<net::NodeHost> host_;
   IndexAudit index_audit_;
+  GroupAudit group_audit_;
   StreamOffset safe_ = -1;  // at the last look
   StreamOffset acknowledged_ = -1;
   std::optional<MemberView> view_;          // once it is started, in a cluster

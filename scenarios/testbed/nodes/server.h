@@ -100,6 +100,8 @@ class Server {
   virtual std::optional<InnerState> inner() { return std::nullopt; }
   // Likewise: what IndexAudit::Look finds.
   virtual std::optional<std::string> AuditIndexes() { return std::nullopt; }
+  // Returns what GroupAudit::Look finds. Requires that Start has returned.
+  virtual std::optional<std::string> AuditGroups() { return std::nullopt; }
   // The following may be called at any time, also before Start has returned. Nullopt: it has no stream, or is a loaded engine.
   virtual std::optional<StreamState> stream_state() { return std::nullopt; }
   // What its backlog has of that range. Empty unless that reaches `end`.

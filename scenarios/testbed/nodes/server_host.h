@@ -66,6 +66,9 @@ class ServerHost {
   std::optional<std::string> AuditIndexes() const {
     return serving() ? server_->AuditIndexes() : std::nullopt;
   }
+  std::optional<std::string> AuditGroups() const {
+    return serving() ? server_->AuditGroups() : std::nullopt;
+  }
   // It runs, and would take a write of its own slots now.
   bool TakesWrites() const;
   std::optional<KeyState> Peek(int64_t db, std::string_view key) const {

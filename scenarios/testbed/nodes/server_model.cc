@@ -219,6 +219,7 @@ class ModelServer final : public Server {
   }
   std::optional<InnerState> inner() override { return server_->inner(); }
   std::optional<std::string> AuditIndexes() override { return server_->AuditIndexes(); }
+  std::optional<std::string> AuditGroups() override { return server_->AuditGroups(); }
   std::optional<StreamState> stream_state() override { return server_->stream_state(); }
   std::string StreamBytes(int64_t begin, int64_t end) override {
     return server_->StreamBytes(begin, end);
