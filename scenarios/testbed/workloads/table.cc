@@ -31,7 +31,7 @@ ConcurrentFunction RunKeyspaceClient, CheckKeyspace, WatchCommits, WatchDocument
     WatchStatus, WatchBackups, CheckFinalBackup, WatchPrometheus, WatchEndpoints, WatchPipelines,
     WatchCaches, WatchRights, WatchScans, WatchSessions, WatchChannels, WatchSentinels,
     WatchReplies, WatchSharedConfig, WatchRestore, CheckInitialData, WatchMovingSlots, WatchArchive,
-    CheckFinalArchive, RunBigValuesClient, RunContentionClients;
+    CheckFinalArchive, RunBigValuesClient, RunContentionClients, FloodGroups, CheckGroupsSettle;
 
 namespace {
 
@@ -115,7 +115,7 @@ constexpr auto kWorkloads = std::to_array<WorkloadRow>({
      .settings = "drill.rounds=3 node.threads=2..4 appendonly=yes busy-reply-threshold=0 network.latency=10us..30us network.jitter=0s..20us duration=40ms ; "
                  "drill.rounds=6 node.threads=2..4 appendonly=yes busy-reply-threshold=0 network.latency=1ms..3ms duration=2s"},
     {.name = "memory", .exclusive = Memory, .needs = kStandalone, .replicas_min = 1, .tolerates = kNoFaults, .examines = "options_hold copies_equal", .weight = 1,
-     .settings = "drill.rounds=2 node.threads=1..3 maxmemory=2mb|3mb maxmemory-policy=noeviction|noeviction|noeviction|noeviction|allkeys-lru|allkeys-lfu|allkeys-random|volatile-lru|volatile-lfu|volatile-random|volatile-ttl lfu-log-factor=0 appendonly=yes|no|no lazyfree-lazy-user-del=yes|no lazyfree-lazy-eviction=yes|no lazyfree-lazy-expire=yes|no replica.maxmemory=1mb"},
+     .settings = "drill.rounds=2 node.threads=1..3 maxmemory=2mb|3mb maxmemory-policy=noeviction|noeviction|noeviction|noeviction|allkeys-lru|allkeys-lfu|allkeys-random|volatile-lru|volatile-lfu|volatile-random|volatile-ttl lfu-log-factor=0 appendonly=yes|no|no lazyfree-lazy-user-del=yes|no lazyfree-lazy-eviction=yes|no lazyfree-lazy-expire=yes|no replica.maxmemory=1mb key-groups=cache:*~16kb~evict~cache:job:*~16kb~noeviction|"},
     {.name = "memory_budget", .exclusive = MemoryBudget, .needs = kStandalone, .replicas_min = 1, .tolerates = kNoFaults, .examines = "options_hold copies_equal", .weight = 1,
      .settings = "drill.rounds=1 node.threads=1..3 memory-limit=12mb maxmemory=75% repl-diskless-load=disabled|disabled|flush-before-load dual-channel-replication-enabled=no|no|yes appendonly=yes|no save=3600~1"},
     {.name = "housekeeping", .exclusive = Housekeeping, .needs = kStandalone, .tolerates = kNoFaults, .examines = "replies_true options_hold", .weight = 1,
@@ -243,6 +243,7 @@ constexpr auto kWorkloads = std::to_array<WorkloadRow>({
     {.name = "initial", .concurrent = [](Stage&) {}, .final_check = CheckInitialData, .needs = kCluster | kPlaintext, .weight = 6},
     {.name = "restart", .concurrent = [](Stage&) {}, .needs = kFixedNodes},  // concurrent/final_restart.h
     {.name = "guarantees", .concurrent = [](Stage&) {}, .needs = kCluster},  // spec/exact_run.h
+    {.name = "groups", .concurrent = FloodGroups, .final_check = CheckGroupsSettle, .needs = kOwnEngine},  // explore's feature `key-groups`
     {.name = "moving", .concurrent = WatchMovingSlots, .needs = kEndpoints | kKeyMove, .weight = 40},
     {.name = "archive", .concurrent = WatchArchive, .final_check = CheckFinalArchive, .needs = kLowLatency | kCluster | kOwnEngine | kPlaintext, .weight = 6, .settings = "archive-url=s3://bucket archive-interval=200 archive-mark-interval=700 archive-keep=3 archive-buffer=||16kb s3-endpoint=http://10.9.0.1:9000 s3-token-service=http://10.9.0.1:9000 s3-role=archiver s3-web-identity-file=nodes.conf"},
 });

@@ -8,6 +8,7 @@
 #include <utility>
 
 #include "engine/base/knob.h"
+#include "engine/config/table.h"
 #include "scenarios/testbed/nodes/durability_options.h"
 #include "scenarios/testbed/operations/steps/orders.h"
 #include "scenarios/testbed/spec/exact_run.h"
@@ -49,6 +50,8 @@ Needs NeedsMetBy(const Scenario& scenario) {
   const bool fleet = scenario.fleet.enabled();
   const bool replicas = (cluster ? scenario.cluster.replicas : scenario.node.replicas).low > 0;
   const std::string log = OptionOf(scenario, "appendonly");
+  const bool takes_any_values =
+      has("key-groups") || std::ranges::count(kWorkloadsOfAnyValues, scenario.drill.kind) > 0;
   return (cluster ? kCluster : kStandalone) | (scenario.HasReleases() ? kReleases : kOwnEngine) |
          given(cluster && replicas && IsAlwaysSynchronous(scenario), kSynchronous) |
          given(has("endpoint-port") || scenario.drill.proxies.high > 0, kEndpoints) |
@@ -56,9 +59,8 @@ Needs NeedsMetBy(const Scenario& scenario) {
          given(!has("tls-port"), kPlaintext) | given(!fleet, kFixedNodes) |
          given(HasAct(scenario, Act::kMove), kKeyMove) |
          given(scenario.network.latency_ns.high < Duration::Micros(300).ns, kLowLatency) |
-         given(!fleet && std::ranges::count(kWorkloadsOfAnyValues, scenario.drill.kind) > 0,
-               kAnyValues) |
-         given(replicas, kReplicas) | given(scenario.cluster.shards.low > 1, kShards) |
+         given(!fleet && takes_any_values, kAnyValues) | given(replicas, kReplicas) |
+         given(scenario.cluster.shards.low > 1, kShards) |
          given(OptionOf(scenario, "cluster-single-shard") == "yes", kSingleShard) |
          given(scenario.node.threads.high > 1, kThreads) |
          given(log == "yes" || (log == kRealDefaults && !scenario.HasReleases()), kLog) |
@@ -278,6 +280,16 @@ void DrawNodesFilePath(Needs /*plan*/, Prng& prng, Scenario* scenario) {
                 scenario);
 }
 
+// Starts with groups that the watcher `groups` floods, and changes them on one node or all. A change of the prefixes starts a recount.
+void DrawKeyGroups(Needs plan, Prng& prng, Scenario* scenario) {
+  const config::Row* const option = config::FindOption("key-groups");
+  ApplySettings("key-groups=" + Pick(prng, workloads::ValuesOf(*option)), prng, scenario);
+  scenario->drill.watchers.emplace_back("groups");
+  if ((plan & needs::kMoreFaults) == 0) return;
+  AddStepsNear({{.act = Act::kSet, .option = option}, {.act = Act::kSetAll, .option = option}},
+               prng.Between(1, 3), prng, scenario);
+}
+
 // ---- the table ----
 
 constexpr std::string_view kOneShardMovesNothing = "a single shard moves no slot";
@@ -359,6 +371,9 @@ std::vector<Feature> AllFeatures() {
                       .is_watcher = true});
   features.push_back(
       {.name = "nodes-file-path", .needs = kCluster | kOwnEngine, .draw = DrawNodesFilePath});
+  features.push_back({.name = "key-groups",
+                      .needs = kSteps | kOneMajority | kFixedNodes | kOwnEngine,
+                      .draw = DrawKeyGroups});
   return features;
 }
 

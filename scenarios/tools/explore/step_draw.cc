@@ -90,8 +90,8 @@ ClusterLayout FirstLayoutOf(const Scenario& scenario) {
 std::vector<const config::Row*> DrawnOptions(const Scenario& scenario) {
   std::vector<const config::Row*> options;
   for (const config::Row& row : config::OptionTable()) {
-    const bool is_of_feature =
-        row.name.starts_with("value-compression") || row.name == "debug-compress-all";
+    const bool is_of_feature = row.name.starts_with("value-compression") ||
+                               row.name == "debug-compress-all" || row.name == "key-groups";
     const bool is_known = !scenario.HasReleases() || !IsNewOption(row.name);
     if (is_known && !is_of_feature && !workloads::ValuesOf(row).empty()) options.push_back(&row);
   }

@@ -177,6 +177,8 @@ constexpr auto kChatterForms = std::to_array<std::string_view>({
 
 constexpr auto kUndrawnCommands = std::to_array<Undrawn>({
     {"config|set", "the steps `set` and `set-all` send it"},
+    {"memory|groups", "the watcher `groups` sends it"},
+    {"memory|prefixes", "the watcher `groups` sends it"},
     {"migrate", "the step `move` sends it"},
     {"restore", "MIGRATE sends it"},
     {"restore-asking", "MIGRATE sends it"},

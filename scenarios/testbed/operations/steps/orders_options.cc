@@ -23,6 +23,11 @@ constexpr auto kOptionCosts = std::to_array<OptionCost>({
     {"maxmemory", cost::kOutage, "1|2mb|2Mi|1%"},
     {"maxmemory-policy", cost::kNothing,
      "noeviction|volatile-lru|volatile-lfu|volatile-ttl|volatile-adaptive"},
+    // Only the keys of the watcher `groups` can reach a cap, or become evictable.
+    {"key-groups", cost::kNothing,
+     "cache:*~4kb~evict~jobs:*~2kb~noeviction|cache:*~2kb~evict~jobs:*~1~noeviction~*~0~noeviction|"
+     "cache:*~8kb~evict~cache:stream*~2kb~evict~jobs:*~0~noeviction~*~1gb~default|"
+     "cache:*~4kb~evict~jobs:*~4kb~noeviction~{*~1gb~noeviction~db=1~1gb~default"},
     {"memory-limit", cost::kOutage},
     {"debug-refuse-permits", cost::kOutage},
     {"maxmemory-clients", cost::kOutage, "1mb"},

@@ -21,6 +21,8 @@ ServerOptions OptionsOfReference(const Site& site) {
     const config::Row* const row = config::FindOption(option.first);
     const bool of_cluster_data =
         row != nullptr && (row->Has(config::kShared) || row->name.starts_with("ts-"));
+    // Caps are for one node, and this server takes the keys of all shards.
+    if (option.first == "key-groups") return true;
     return !of_cluster_data || CostOfOption(row->name) != cost::kNothing || row->name == "timeout";
   });
   return options;

@@ -10,6 +10,7 @@
 #include "engine/base/number.h"
 #include "scenarios/testbed/run/site.h"
 #include "scenarios/testbed/workloads/models/copies.h"
+#include "scenarios/testbed/workloads/server/key_groups.h"
 
 namespace norn::scenarios::workloads {
 namespace {
@@ -192,6 +193,7 @@ class MemoryDrill {
 
 void Memory(Site& site) {
   AwaitReplica(site, 0, 1);
+  if (!site.Option("key-groups", "").empty()) return MemoryInGroups(site);
   MemoryDrill drill(site);
   for (int64_t round = 0; round < site.settings().rounds; ++round) drill.Round();
 }
