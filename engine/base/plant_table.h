@@ -415,6 +415,13 @@ inline constexpr auto kPlants = std::to_array<PlantRow>({
     {"busy-loses-link", "a silent link is closed although its node only runs a long command"},
     {"dead-link-pops", "a blocked pop takes an element while its endpoint is silent"},
     {"disk-unprobed", "a voter learns only in an election that its disk is full"},
+    {"group-misses-resize", "a key group does not count the change of an object's size"},
+    {"group-counts-ahead", "a write ahead of a recount's cursor is counted, and its key again by the recount"},
+    {"replica-enforces-caps", "a replica's housekeeping evicts for the caps of key groups"},
+    {"protected-evicts", "a protected group is evictable if the node's policy evicts"},
+    {"cap-evicts-others", "a group at its cap evicts the keys of every evictable group"},
+    {"cap-is-late", "a group evicts or refuses only at a quarter above its cap"},
+    {"group-reads-table", "an eviction reads the table until it has found enough keys of its group"},
 });
 // clang-format on
 

@@ -357,6 +357,13 @@ inline constexpr std::array<PlantStory, kPlants.size()> kPlantStories = {{
     {"busy-loses-link", "scenarios/production/dead_links.toml", "replies_true"},
     {"dead-link-pops", "scenarios/production/dead_links.toml", "replies_true"},
     {"disk-unprobed", "scenarios/production/full_voter.toml", "options_hold"},
+    {"group-misses-resize", "scenarios/cluster/group_floods.toml", "inner_rules"},
+    {"group-counts-ahead", "scenarios/production/key_groups.toml", "inner_rules or crash"},
+    {"replica-enforces-caps", "scenarios/production/key_groups.toml", "copies_equal"},
+    {"protected-evicts", "scenarios/production/key_groups.toml", "options_hold or inner_rules"},
+    {"cap-evicts-others", "scenarios/production/key_groups.toml", "options_hold"},
+    {"cap-is-late", "scenarios/production/key_groups.toml", "options_hold"},
+    {"group-reads-table", "scenarios/production/key_groups.toml", "options_hold"},
 }};
 // clang-format on
 
