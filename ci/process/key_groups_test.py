@@ -97,12 +97,19 @@ class OneServer(FolderCase):
 
     def test_a_full_group_refuses_only_what_would_add_to_it(self):
         wire = self.with_full_group("bull:* 1mb noeviction")
-        for command in (("RPUSH", "bull:wait", "job"), ("MSET", "other", 1, "bull:id", 1), ("LMOVE", "bull:wait", "bull:active", "LEFT", "LEFT")):
+        for command in (("RPUSH", "bull:wait", "job"), ("MSET", "other", 1, "bull:id", 1), ("LMOVE", "other", "bull:wait", "LEFT", "LEFT")):
             self.assertEqual(wire.run(*command), ErrorReply(AT_CAP.format("bull:*")), command)
         self.assertEqual(wire.run("DBSIZE"), 1)
         self.assertEqual([groups(wire)["bull:*"][name] for name in ("rejected-writes", "full")], [3, 1])
         self.assertEqual(wire.run("LMOVE", "bull:wait", "done", "LEFT", "LEFT"), random.Random(0).randbytes(1000))
         self.assertEqual(pipeline(wire, ("LTRIM", "bull:wait", 0, 9), ("RPUSH", "bull:wait", "job")), ["OK", 11])
+
+    def test_workers_still_move_the_jobs_of_a_full_group(self):
+        wire = self.with_full_group("bull:* 1mb noeviction")
+        self.assertEqual(wire.run("LMOVE", "bull:wait", "bull:active", "LEFT", "LEFT"), random.Random(0).randbytes(1000))
+        wire.run("BRPOPLPUSH", "bull:wait", "bull:active", 1)
+        wire.run("EVAL", "return redis.call('RPOPLPUSH', KEYS[1], KEYS[2])", 2, "bull:wait", "bull:active")
+        self.assertEqual([wire.run("LLEN", "bull:active"), groups(wire)["bull:*"]["full"]], [3, 1])
 
     def test_a_transaction_that_selects_a_full_database_is_refused_whole(self):
         wire = self.with_full_group("db=1 1mb noeviction", db=1)
@@ -126,6 +133,14 @@ class OneServer(FolderCase):
                               ("db=16 0 evict", "highest database")):
             self.assertIn(reason, str(wire.run("CONFIG", "SET", "key-groups", "b:* 0 evict " + wrong)))
         self.assertEqual(wire.run("CONFIG", "GET", "key-groups")[1], b"a:* 1mb evict")
+
+    def test_doubtful_caps_are_logged_and_a_percentage_needs_no_maxmemory(self):
+        server = self.start(config="memory-limit 1000000000\nkey-groups a:* 10% evict b:* 8 evict\n")
+        with server.wire() as wire:
+            self.assertEqual(groups(wire)["a:*"]["maxmemory"], 100_000_000)
+            self.assertEqual(wire.run("CONFIG", "SET", "maxmemory", "100mb", "key-groups", "a:* 80% evict b:* 30mb evict"), "OK")
+        for line in ("'b:*' is only 8 bytes", "to 'a:* 80% evict b:* 30mb evict'", "add up to more than maxmemory"):
+            wait_for(lambda line=line: line in server.log(), line)
 
     def test_a_rewritten_configuration_holds_after_a_restart(self):
         server = self.start(config="maxmemory 100mb\nkey-groups a:* 0 evict\nkey-groups b:* 0 evict\n")

@@ -15,10 +15,9 @@ namespace {
 // The most growth that a partition leaves unpublished. More would make evictions come in bursts.
 constexpr uint64_t kSlackBytesMax = 4096;
 
-// Tells whether a key with these flags may grow. The source of LMOVE, for example, does not.
-bool MayKeyGrow(uint32_t flags) {
-  if ((flags & (kKeyRo | kKeyRm | kKeyNotKey)) != 0) return false;
-  return (flags & kKeyDelete) == 0 || (flags & (kKeyInsert | kKeyUpdate)) != 0;
+// Tells whether the command only takes from a key with these flags, as LMOVE does from its source.
+bool IsSourceOfMove(uint32_t flags) {
+  return (flags & (kKeyDelete | kKeyInsert | kKeyUpdate)) == kKeyDelete;
 }
 
 }  // namespace
@@ -46,10 +45,14 @@ GroupSet CappedGroupsGrownBy(const CommandSpec& spec, std::span<const std::strin
   if (may_import && state.routes.importing.contains(KeySlot(words[1]))) return 0;
   const KeyGroups& groups = *state.groups;
   GroupSet grown = 0;
+  GroupSet sources = 0;
   for (const KeyPosition& key : FindKeysForAccess(spec, words)) {
-    if (MayKeyGrow(key.flags)) grown |= BitOfIndex(groups.GroupOf(db, words[key.word]));
+    if ((key.flags & (kKeyRo | kKeyRm | kKeyNotKey)) != 0) continue;
+    (IsSourceOfMove(key.flags) ? sources : grown) |=
+        BitOfIndex(groups.GroupOf(db, words[key.word]));
   }
-  return grown & groups.capped();
+  // A move within a group is how workers take jobs, so a full queue must allow it.
+  return grown & ~sources & groups.capped();
 }
 
 bool IsGroupFull(env::Executor& executor, GroupAccount& account, const KeyGroups& groups,
