@@ -44,6 +44,11 @@ TEST_F(KeyGroupsOption, LinesAddUpAndALaterOneReplacesItsGroup) {
             "* 1mb evict");
 }
 
+TEST_F(KeyGroupsOption, AValueMayHaveLineBreaks) {
+  EXPECT_EQ(Shown(SetGroups(Started(""), "a* 0 evict\r\nb*  1mb\tdefault\n").value().after),
+            "a* 0 evict b* 1mb default");
+}
+
 TEST_F(KeyGroupsOption, AWrongValueIsRefusedWithItsReason) {
   std::string many;
   for (size_t i = 0; i <= kKeyGroupsMax; ++i) many += fmt::format("p{}* 0 evict ", i);

@@ -16,6 +16,7 @@
 #include <utility>
 
 #include "absl/strings/str_join.h"
+#include "absl/strings/str_split.h"
 
 namespace norn::config {
 namespace {
@@ -125,7 +126,8 @@ Reason ParseKeyGroup(Words words, KeyGroup& group) {
   const std::optional<int64_t> percent = ParsePercent(words[1]);
   const std::optional<uint64_t> bytes = percent ? 0 : ParseMemory(words[1]);
   if (!bytes || !std::in_range<int64_t>(*bytes) || percent.value_or(0) < -100)
-    return fmt::format("the cap of '{}' must be a size, a percentage up to 100%, or 0", words[0]);
+    return fmt::format(
+        "the cap of '{}' must be a whole number: a size, a percentage up to 100%, or 0", words[0]);
   group.cap_bytes = *bytes;
   group.cap_percent = -percent.value_or(0);
   for (const GroupPolicy policy :
@@ -233,8 +235,8 @@ std::vector<RewriteLine> SaveLines(const Options& options, std::string_view name
 
 // A later line replaces the group of the same selector, as it would the value of another option.
 Reason SetKeyGroups(Options& options, Words words, bool append) {
-  std::vector<std::string> given(words.begin(), words.end());
-  std::erase(given, "");
+  const std::vector<std::string> given =
+      absl::StrSplit(absl::StrJoin(words, " "), absl::ByAnyChar(" \t\r\n"), absl::SkipEmpty());
   if (given.size() % 3 != 0) return "each group needs a selector, a cap and a policy";
   std::vector<KeyGroup> groups;
   if (append && !given.empty()) groups = options.key_groups;

@@ -4,6 +4,7 @@
 #include <tuple>
 
 #include "engine/base/check.h"
+#include "engine/config/budget_plan.h"
 #include "engine/config/options.h"
 
 namespace norn {
@@ -19,10 +20,12 @@ KeyGroups::KeyGroups(const config::Options& options) {
   if (!std::ranges::contains(given, "*", &config::KeyGroup::Name)) given.emplace_back();
   CHECK(given.size() <= kSizeMax);
   const bool node_evicts = options.maxmemory_policy != MaxmemoryPolicy::kNoEviction;
+  const uint64_t node_bytes =
+      options.maxmemory != 0 ? options.maxmemory : config::MemoryLimit(options);
   for (const config::KeyGroup& group : given) {
     const uint32_t index = size();
     const uint64_t cap_bytes =
-        group.cap_bytes + options.maxmemory / 100 * static_cast<uint64_t>(group.cap_percent);
+        group.cap_bytes + node_bytes / 100 * static_cast<uint64_t>(group.cap_percent);
     groups_.push_back({.name = group.Name(), .policy = group.policy, .cap_bytes = cap_bytes});
     if (cap_bytes != 0) capped_ |= BitOfIndex(index);
     if (group.policy == GroupPolicy::kEvict ||

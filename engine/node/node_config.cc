@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <iterator>
+#include <utility>
 
 #include "engine/base/plain_text.h"
 #include "engine/base/status.h"
@@ -20,6 +21,50 @@
 #include "engine/persist/file_source.h"
 
 namespace norn {
+namespace {
+
+// Warns of caps that are probably mistakes.
+void WarnOfCaps(ExecutorState& state) {
+  constexpr uint64_t kDoubtfulCapBytes = 1 << 20;
+  if (!state.has_caps) return;
+  uint64_t room_bytes = state.tier == nullptr ? state.options().maxmemory : 0;
+  bool has_limit = room_bytes != 0;
+  ForEachIndex(state.groups->capped(), [&](uint32_t index) {
+    const KeyGroups::Group& group = (*state.groups)[index];
+    if (group.cap_bytes < kDoubtfulCapBytes) {
+      state.log.Warning(
+          "The cap of key group '{}' is only {} bytes. Does it lack a unit, such as mb?",
+          group.name, group.cap_bytes);
+    }
+    if (group.cap_bytes > room_bytes && std::exchange(has_limit, false)) {
+      state.log.Warning(
+          "The caps of key-groups add up to more than maxmemory, so one group can take the room of "
+          "another.");
+    }
+    room_bytes -= std::min(room_bytes, group.cap_bytes);
+  });
+}
+
+// Logs a change of key-groups, or of the maxmemory that they must fit.
+void TellKeyGroups(ExecutorState& state, const config::Options& before) {
+  const config::Options& after = state.options();
+  const bool has_changed = after.key_groups != before.key_groups;
+  if (has_changed) {
+    state.log.Notice("key-groups has changed from '{}' to '{}'.",
+                     config::Format(*config::FindOption("key-groups"), before),
+                     config::Format(*config::FindOption("key-groups"), after));
+  }
+  if (has_changed || after.maxmemory != before.maxmemory) WarnOfCaps(state);
+  if (config::HasProtectedGroup(after) && !config::HasProtectedGroup(before) && !after.appendonly) {
+    state.log.Warning(
+        "key-groups now protects keys from eviction, but this node has no AOF. {} Set appendonly "
+        "yes "
+        "to keep them.",
+        config::DescribeCrashLoss(before));
+  }
+}
+
+}  // namespace
 
 NodeConfig::NodeConfig(std::vector<ExecutorState*> states, Persistence& persistence,
                        NodeAccess& access, Hooks hooks)
@@ -29,7 +74,9 @@ NodeConfig::NodeConfig(std::vector<ExecutorState*> states, Persistence& persiste
       access_(access),
       hooks_(std::move(hooks)),
       change_turn_(env_.executor()),
-      rewrite_turn_(env_.executor()) {}
+      rewrite_turn_(env_.executor()) {
+  WarnOfCaps(*states_[0]);
+}
 
 absl::Status NodeConfig::Set(const std::vector<std::pair<std::string, std::string>>& pairs,
                              bool by_local_client) {
@@ -58,13 +105,7 @@ absl::Status NodeConfig::SetAtZero(const std::vector<std::string_view>& pairs,
     hooks_.adopt(change->after);
     TellMaxmemory(before.options, change->after.options);
     const config::Options& after = change->after.options;
-    if (config::HasProtectedGroup(after) && !config::HasProtectedGroup(before.options) &&
-        !after.appendonly) {
-      states_[0]->log.Warning(
-          "key-groups now protects keys from eviction, but this node has no AOF. {} Set appendonly "
-          "yes to keep them.",
-          config::DescribeCrashLoss(after));
-    }
+    TellKeyGroups(*states_[0], before.options);
     if (after.requirepass != before.options.requirepass ||
         (!after.requirepass.empty() &&
          after.requirepass_previous != before.options.requirepass_previous)) {

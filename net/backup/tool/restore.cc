@@ -398,10 +398,11 @@ class BackupRestorer {
         return status;
       pauses.TriesAgain(absl::UnavailableError("keys are missing"));
     }
-    return absl::DataLossError(fmt::format(
-        "the target has {} keys, and should have {}: it has evicted some (maxmemory), lost them in "
-        "a failover, or a client has deleted them",
-        keys, expected));
+    return absl::DataLossError(
+        fmt::format("the target has {} keys, and should have {}: it has evicted some (maxmemory, "
+                    "key-groups), lost them in "
+                    "a failover, or a client has deleted them",
+                    keys, expected));
   }
 
   // R4
