@@ -199,8 +199,8 @@ void Db::Erase(const Key& key, EntryRef found) {
 }
 
 void Db::Evict(const Key& key, EntryRef found) {
-  ++keyspace_->stats().evicted_keys;
   if (contents_.groups != nullptr) ++CountersOf(key).evicted_keys;
+  ++keyspace_->stats().evicted_keys;
   keyspace_->NoteKeyChange(index_, key.bytes);
   keyspace_->RecordDeletion(index_, keyspace_->deletion_words().evicted, key.bytes);
   keyspace_->events().Add(config::kNotifyEvicted, "evicted", index_, key.bytes);
