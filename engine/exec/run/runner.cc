@@ -620,7 +620,11 @@ bool Runner::HasMemory(const CommandRef& command, const Session& session, ReplyW
   if (!CountsWrites(state_)) return true;
   if (state_.has_caps && command.spec->Has(kDenyOom) && !FitsCaps(command, session, reply))
     return false;
-  if (FitsMemory(*command.spec, HeldBy(command))) return true;
+  const bool fits = FitsMemory(*command.spec, HeldBy(command));
+  // U2: MIGRATE and a long RESTORE park with their locks, after this check may have evicted keys.
+  const bool may_park = (command.spec->flags & (kMigratesKeys | kTakesPayload)) != 0;
+  if (may_park && evicted_units_ != 0) Settle();
+  if (fits) return true;
   if (!command.spec->Has(kDenyOom) && !KeepsHashInMemory(command, session.db, state_)) return true;
   Refuse(command.spec, OutOfMemoryText(state_), reply);
   return false;
