@@ -62,6 +62,11 @@ CoordinatedFailover::Decision CoordinatedFailover::Step(StreamOffset end, Instan
   return {Kind::kFollow, "is synced"};
 }
 
+void CoordinatedFailover::Revert() {
+  CHECK(in_progress());
+  state_ = State::kReverting;
+}
+
 const Replica* CoordinatedFailover::FindSyncedTarget(StreamOffset end) const {
   if (!request_.host.empty()) {
     const Replica* const named = replicas_.FindByAddress(request_.host, request_.port);
@@ -86,6 +91,7 @@ std::string_view CoordinatedFailover::StateName() const {
     case State::kWaitForSync:
       return "waiting-for-sync";
     case State::kInProgress:
+    case State::kReverting:
       break;
   }
   return "failover-in-progress";

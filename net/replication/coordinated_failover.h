@@ -31,17 +31,20 @@ class CoordinatedFailover {
   // Looks for a target that has the stream up to `end`, which includes every write. After kFollow the failover is in_progress(), and
   // request() names the target. Requires: waits_for_sync(), and !HasExpired(now).
   Decision Step(StreamOffset end, Instant now);
+  // Notes that this node is becoming the primary again. The failover stays active() until End(). Requires: in_progress().
+  void Revert();
   void End() { state_ = State::kNone; }
 
   bool active() const { return state_ != State::kNone; }
   bool waits_for_sync() const { return state_ == State::kWaitForSync; }
   bool in_progress() const { return state_ == State::kInProgress; }
+  bool reverts() const { return state_ == State::kReverting; }
   const FailoverRequest& request() const { return request_; }
   // For master_failover_state of INFO.
   std::string_view StateName() const;
 
  private:
-  enum class State : uint8_t { kNone, kWaitForSync, kInProgress };
+  enum class State : uint8_t { kNone, kWaitForSync, kInProgress, kReverting };
 
   const Replica* FindSyncedTarget(StreamOffset end) const;
 

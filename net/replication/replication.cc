@@ -325,7 +325,7 @@ std::string Replication::Failover(const FailoverRequest& request) {
 
 std::string Replication::BeginFailover(const FailoverRequest& request) {
   if (request.abort) {
-    if (!failover_.active()) return "-ERR No failover in progress.";
+    if (!failover_.active() || failover_.reverts()) return "-ERR No failover in progress.";
     EndFailover("Failover manually aborted", true);
     return "+OK";
   }
@@ -382,12 +382,15 @@ void Replication::EndFailover(std::string_view why, bool aborted) {
     const std::string& host = failover_.request().host;
     state().log.Notice("FAILOVER to {} aborted: {}", host.empty() ? "any replica" : host, why);
   }
-  const bool in_progress = failover_.in_progress();
+  // The change of role parks. If the failover ended first, clients would take the node for a replica of the target meanwhile.
+  if (aborted && failover_.in_progress()) {
+    failover_.Revert();
+    ChangeRole("", 0, "failover aborted");
+  }
   failover_.End();
-  if (aborted && in_progress) ChangeRole("", 0, "failover aborted");
   RefreshGates();  // the writes that were held are sent on
   while (setting_gates_) role_turn_.Wait(Instant::Never());
-  host_.HoldWrites(false);
+  if (!failover_.active()) host_.HoldWrites(false);  // the next failover may have begun
 }
 
 // ---- time ----
@@ -444,7 +447,7 @@ void Replication::RequestAcks() {
 // Valkey: clients wait while a replica is taking over. Here they may read meanwhile, what they read is the same at both ends.
 std::string Replication::RedirectTarget() {
   const bool leads =
-      !role_.is_primary() && !failover_.in_progress() && !state().options().cluster_enabled;
+      !role_.is_primary() && !failover_.active() && !state().options().cluster_enabled;
   return leads ? fmt::format("{}:{}", role_.primary_host(), role_.primary_port()) : std::string();
 }
 

@@ -33,7 +33,11 @@ class MapHost : public ReplicationHost {
   explicit MapHost(env::Env& env) : env_(env) {}
 
   void SetJournaling(bool on) override { journaling = on; }
-  void SetGates(const ReplicationGates& wanted) override { gates = wanted; }
+  void SetGates(const ReplicationGates& wanted) override {
+    gates = wanted;
+    named_a_primary |= !wanted.primary.empty();
+    if (slow_gates) env_.executor().Park(env_.clock().Now() + Duration::Millis(200));
+  }
   absl::Status WriteSnapshot(int, CopyContent, const std::function<SnapshotPlace()>& at_cut,
                              const std::function<absl::Status(const std::string&)>&,
                              persist::ByteSink& sink) override {
@@ -100,6 +104,8 @@ class MapHost : public ReplicationHost {
   bool journaling = false;
   bool paused = false;
   ReplicationGates gates;
+  bool named_a_primary = false;
+  bool slow_gates = false;
   int snapshots = 0;
   int loads = 0;
 };
@@ -411,6 +417,27 @@ TEST_P(ReplicationInSimulation, FailoverSwapsTheRoles) {
     Write(env, 1, 50, 50);
     EXPECT_TRUE(AwaitSame(env, 1, 0));
     EXPECT_EQ(nodes_[0]->host->loads, 0);
+  });
+}
+
+// Gates that name a primary release the blocked clients, and redirect the others.
+TEST_P(ReplicationInSimulation, AFailoverThatIsAbortedDuringTheDemotionNamesNoPrimary) {
+  AddNodes(2);
+  Run([&](env::Env& env) {
+    Follow(env, 1, 0);
+    EXPECT_TRUE(AwaitSame(env, 0, 1));
+    world_.fabric().SetPartitioned(nodes_[0]->node->index(), nodes_[1]->node->index(), true);
+    Write(env, 0, 0, 1);
+    MapHost& host = *nodes_[0]->host;
+    host.slow_gates = true;
+    Client primary(env, nodes_[0]->address());
+    const std::string target = nodes_[1]->node->ip();
+    EXPECT_EQ(primary.Call(fmt::format("FAILOVER TO {} 6379 TIMEOUT 50 FORCE", target)), "OK");
+    EXPECT_TRUE(Await(env, [&] { return host.gates.following; }));
+    EXPECT_EQ(primary.Call("FAILOVER ABORT"), "OK");
+    EXPECT_FALSE(host.gates.following);
+    EXPECT_FALSE(host.paused);
+    EXPECT_FALSE(host.named_a_primary);
   });
 }
 
