@@ -621,9 +621,8 @@ bool Runner::HasMemory(const CommandRef& command, const Session& session, ReplyW
   if (state_.has_caps && command.spec->Has(kDenyOom) && !FitsCaps(command, session, reply))
     return false;
   const bool fits = FitsMemory(*command.spec, HeldBy(command));
-  // U2: MIGRATE and a long RESTORE park with their locks, after this check may have evicted keys.
-  const bool may_park = (command.spec->flags & (kMigratesKeys | kTakesPayload)) != 0;
-  if (may_park && evicted_units_ != 0) Settle();
+  // U2: this check may have evicted keys, and outside a wave a handler may park with its locks.
+  if (evicted_units_ != 0 && (wave_locks_ == nullptr || wave_locks_->Held().empty())) Settle();
   if (fits) return true;
   if (!command.spec->Has(kDenyOom) && !KeepsHashInMemory(command, session.db, state_)) return true;
   Refuse(command.spec, OutOfMemoryText(state_), reply);
