@@ -416,11 +416,8 @@ void AofLog::WriteRound(uint64_t target) {
 }
 
 void AofLog::WriteFailed(const absl::Status& status) {
-  if (options_.sync == config::AppendSync::kAlways && state_ == State::kOn) {
-    Fatal(status);
-    return;
-  }
-  if (write_ok_) {
+  const bool is_fatal = options_.sync == config::AppendSync::kAlways && state_ == State::kOn;
+  if (write_ok_ && !is_fatal) {
     logger_.Warning("Error writing to the AOF file: {}. Writes are refused until it is solved.",
                     MessageOf(status));
   }
@@ -428,13 +425,14 @@ void AofLog::WriteFailed(const absl::Status& status) {
   write_ok_ = false;
   last_error_ = status;
   retry_at_ = Now() + kRetryWriteAfter;
-  // L3. Not needed by this server: the bytes will be written over, and a tail that is torn is cut by the next start.
+  // L3. This process would write over the bytes, but with aof-load-truncated no, the next one refuses a torn tail.
   // What was written once stays there, though a failed sync has it written again: replies may have left for it.
   const absl::Status cut =
       file_->Truncate(FileOffset(written_max_) - (has_first_line_ ? 0 : AofBlockLine::kBytes));
   if (!cut.ok()) {
     logger_.Warning("Could not truncate an incomplete write in the AOF file: {}", MessageOf(cut));
   }
+  if (is_fatal) Fatal(status);
 }
 
 // ---- the syncer ----

@@ -282,6 +282,20 @@ TEST_F(AofLogTest, UnderAlwaysAFailureEndsTheProcess) {
   machine->world().RunFor(Duration::Seconds(1));  // to the end of the story
 }
 
+TEST_F(AofLogTest, UnderAlwaysAShortWriteIsCutOffBeforeTheProcessEnds) {
+  size_t whole = 0;
+  Play({.sync = AppendSync::kAlways}, [&](AofMachine& m, AofMachine::Life& life) {
+    m.Append(life);
+    m.Await(life);
+    whole = m.disk().Contents(kFirstFile).size();
+    m.disk().SetCapacity(m.disk().UsedBytes() + 10);
+    EXPECT_FALSE(life.log->AwaitAnswerable(m.Append(life, 20)).ok());
+  });
+  EXPECT_TRUE(machine->fatal());
+  EXPECT_EQ(machine->disk().Contents(kFirstFile).size(), whole);
+  machine->world().RunFor(Duration::Seconds(1));  // to the end of the scenario
+}
+
 TEST_F(AofLogTest, AFileSelectsItsDatabaseAndSaysTheTimeOnceASecond) {
   Play({.sync = AppendSync::kAlways, .timestamps = true},
        [&](AofMachine& m, AofMachine::Life& life) {
