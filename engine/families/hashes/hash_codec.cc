@@ -114,6 +114,7 @@ void DecodeFields(uint8_t rdb_type, RdbInput& in, HashWriter& writer) {
     if (rdb_type == kRdbTypeHash2) deadline_ms = static_cast<int64_t>(in.LittleEndian(8));
     if (!in.ok()) return;
     if (deadline_ms < Field::kNoDeadline) return in.Fail("a field's deadline is no time");
+    if (i == 0) writer.Expect(fields);
     if (!loader.Add(name, value, deadline_ms)) in.Fail("a hash has a field twice");
   }
   loader.Finish();

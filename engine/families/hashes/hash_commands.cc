@@ -32,7 +32,7 @@ std::optional<int64_t> SetFields(CommandContext& c) {
   if (!hash) return std::nullopt;
   HashWriter writer(hash->place, c.rules());
   const bool fields_expire = hash->FieldsExpire();
-  writer.Expect(c.words.subspan(2));
+  writer.Expect((c.count() - 2) / 2);
   int64_t added = 0;
   size_t expired = 0;
   for (size_t i = 2; i < c.count(); i += 2) {
@@ -176,7 +176,7 @@ void HSetNx(CommandContext& c) {
   if (hash->Find(c, c.word(2))) return c.reply.Integer(0);
   const bool fields_expire = hash->FieldsExpire();
   HashWriter writer(hash->place, c.rules());
-  writer.Expect(c.words.subspan(2));
+  writer.Expect((c.count() - 2) / 2);
   const bool is_new = writer.Set(c.word(2), c.word(3));
   NoteExpiredFields(c, c.KeyAt(1), is_new ? 0 : 1);
   c.Notify(config::kNotifyHash, "hset", c.word(1));

@@ -155,8 +155,8 @@ bool HashWriter::Fits(size_t fields, size_t longest_bytes) const {
          longest_bytes <= static_cast<size_t>(rules_.options.hash_max_listpack_value);
 }
 
-void HashWriter::Expect(std::span<const std::string_view> names_and_values) {
-  const bool fits = Fits(names_and_values.size() / 2, 0);
+void HashWriter::Expect(size_t fields) {
+  const bool fits = Fits(fields, 0);
   if (place_->exists()) {
     if (!fits && !is_table()) BecomeTable();
   } else if (fits) {

@@ -83,8 +83,8 @@ class HashWriter {
   size_t size() const;
   bool is_table() const { return place_->object() != nullptr; }
 
-  // These names and values, in turn, are to be set: a form that would not hold so many is left, or not begun with.
-  void Expect(std::span<const std::string_view> names_and_values);
+  // Announces that so many fields will be set. The hash becomes a table at once if they would not fit a listpack.
+  void Expect(size_t fields);
   // Sets a value. The field's deadline becomes `deadline_ms`, kNoDeadline: none. True when there was no such field. Neither text
   // may lie in this hash.
   bool Set(std::string_view name, std::string_view value, int64_t deadline_ms = Field::kNoDeadline);
