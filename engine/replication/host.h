@@ -13,6 +13,7 @@
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
 #include "engine/base/ids.h"
+#include "engine/keyspace/key_map.h"
 #include "engine/persist/byte_sink.h"
 #include "engine/persist/byte_source.h"
 #include "engine/replication/missed_write.h"
@@ -44,6 +45,9 @@ struct StreamCommand {
   size_t bytes = 0;
   RedisSource* redis = nullptr;       // as Session::redis; the same for all commands of one Apply
   const CommandSpec* spec = nullptr;  // null: the command is resolved when it runs, by itself
+  // The key of a write that has just one, and its hash slot. Each is set only if it was computed ahead.
+  std::optional<Key> only_key = {};
+  std::optional<SlotId> only_slot = {};
 };
 
 // What the gates between parsing and handlers must know on every executor.

@@ -27,54 +27,52 @@ void BatchApplier::ShrinkBuffer(size_t kept_bytes) {
   if (uncounted_.empty()) uncounted_.Release(kept_bytes);
 }
 
-BatchApplier::Result BatchApplier::Apply(const CommandBatch& batch, std::string_view raw,
+BatchApplier::Result BatchApplier::Apply(std::span<const StreamCommand> batch, std::string_view raw,
                                          absl::FunctionRef<void()> meanwhile) {
-  std::span<const ParsedCommand> rest = batch.commands;
+  std::span<const StreamCommand> rest = batch;
   size_t bytes = 0;
   for (size_t at = 0; sync_.enabled() && at < rest.size();) {
-    const ParsedCommand& parsed = rest[at];
+    const StreamCommand& command = rest[at];
     const std::optional<StreamOffset> commit =
-        ReadCommit({&batch.words[parsed.first_word], parsed.word_count});
+        command.only_key ? std::nullopt : ReadCommit(command.words);
     if (!commit) {
-      bytes += parsed.request_bytes;
+      bytes += command.bytes;
       ++at;
       continue;
     }
     if (at > 0) {
-      Result result = ApplySpans(batch, rest.first(at), raw.substr(0, bytes), meanwhile);
+      Result result = ApplySpans(rest.first(at), raw.substr(0, bytes), meanwhile);
       if (!result.ok()) return result;
     }
     sync_.OnCommit(*commit);
-    status_.read_offset -= static_cast<StreamOffset>(parsed.request_bytes);
-    raw.remove_prefix(bytes + parsed.request_bytes);
+    status_.read_offset -= static_cast<StreamOffset>(command.bytes);
+    raw.remove_prefix(bytes + command.bytes);
     rest = rest.subspan(at + 1);
     at = bytes = 0;
   }
-  return raw.empty() ? Result() : ApplySpans(batch, rest, raw, meanwhile);
+  return raw.empty() ? Result() : ApplySpans(rest, raw, meanwhile);
 }
 
-BatchApplier::Result BatchApplier::ApplySpans(const CommandBatch& batch,
-                                              std::span<const ParsedCommand> part,
+BatchApplier::Result BatchApplier::ApplySpans(std::span<const StreamCommand> part,
                                               std::string_view raw,
                                               absl::FunctionRef<void()> meanwhile) {
   for (;;) {
     const StreamOffset begin = stream_.offset() + static_cast<StreamOffset>(uncounted_.size());
     redis_.release = stream_.redis_spans().ReleaseAt(begin);
     const auto span_bytes = static_cast<size_t>(stream_.redis_spans().EndOfSpanAt(begin) - begin);
-    if (raw.size() <= span_bytes) return ApplyPart(batch, part, raw, meanwhile);
+    if (raw.size() <= span_bytes) return ApplyPart(part, raw, meanwhile);
     size_t count = 0;
     size_t bytes = 0;
-    while (count < part.size() && bytes < span_bytes) bytes += part[count++].request_bytes;
+    while (count < part.size() && bytes < span_bytes) bytes += part[count++].bytes;
     if (bytes != span_bytes) return {.damaged = true};
-    Result result = ApplyPart(batch, part.first(count), raw.substr(0, bytes), meanwhile);
+    Result result = ApplyPart(part.first(count), raw.substr(0, bytes), meanwhile);
     if (!result.ok()) return result;
     part = part.subspan(count);
     raw.remove_prefix(bytes);
   }
 }
 
-BatchApplier::Result BatchApplier::ApplyPart(const CommandBatch& batch,
-                                             std::span<const ParsedCommand> part,
+BatchApplier::Result BatchApplier::ApplyPart(std::span<const StreamCommand> part,
                                              std::string_view raw,
                                              absl::FunctionRef<void()> meanwhile) {
   std::vector<StreamCommand> commands;
@@ -86,24 +84,25 @@ BatchApplier::Result BatchApplier::ApplyPart(const CommandBatch& batch,
   RedisSource* const redis = redis_.release == RedisRelease::kNone ? nullptr : &redis_;
   std::forward_list<RewrittenArgs> rewritten;
   DictionaryGuard dictionaries(redis_);
-  for (const ParsedCommand& parsed : part) {
-    std::span<const std::string_view> words(&batch.words[parsed.first_word], parsed.word_count);
+  for (StreamCommand command : part) {
     // After a miss, what stands before the command and before its MULTI is applied, and counts.
-    if (redis != nullptr && !RewriteRedisForm(&words, &rewritten, &missed)) break;
-    const CommandSpec* const spec = node_.state(0).names.Find(words, names_);
+    if (redis != nullptr && !RewriteRedisForm(&command, &rewritten, &missed)) break;
+    const CommandSpec* const spec = command.spec;
+    const std::span<const std::string_view> words = command.words;
     if (!CanRun(spec, words, &missed)) break;
     if (redis != nullptr && !dictionaries.Allows(words)) {
       missed = {.command = QuoteWord(words[0]),
                 .reason = fmt::format("{}{}", kUnknownInRedis, kKeyIsDictionary)};
       break;
     }
-    counted += parsed.request_bytes;
-    progress_.OnCommand(spec, words, parsed.request_bytes);
+    counted += command.bytes;
+    progress_.OnCommand(spec, words, command.bytes);
     if (!spec->Has(kWrite) && IsGetAck(words)) {
       wants_ack = true;
     } else {
-      commands.push_back({words, parsed.request_bytes, redis, spec});
-      if (sync_.enabled()) sync_.Mark(spec, words, begin + static_cast<StreamOffset>(counted));
+      command.redis = redis;
+      commands.push_back(command);
+      if (sync_.enabled()) sync_.Mark(command, begin + static_cast<StreamOffset>(counted));
     }
   }
   sync_.StampMarked();
@@ -132,23 +131,25 @@ BatchApplier::Result BatchApplier::ApplyPart(const CommandBatch& batch,
   return {};
 }
 
-bool BatchApplier::RewriteRedisForm(std::span<const std::string_view>* args,
-                                    std::forward_list<RewrittenArgs>* kept,
+bool BatchApplier::RewriteRedisForm(StreamCommand* command, std::forward_list<RewrittenArgs>* kept,
                                     std::optional<MissedWrite>* missed) {
-  RedisForm form = ReadRedisForm(*args, redis_.release);
+  RedisForm form = ReadRedisForm(command->words, redis_.release);
   if (!form.refusal.empty()) {
-    *missed = MissedWrite{.command = QuoteWord(args->front()), .reason = std::string(form.refusal)};
+    *missed =
+        MissedWrite{.command = QuoteWord(command->words[0]), .reason = std::string(form.refusal)};
     return false;
   }
   if (form.uses_local_clock && !std::exchange(redis_.has_warned_of_clock, true)) {
     node_.state(0).log.Warning("{}", kLocalClockWarning);
   }
   if (form.args.empty()) return true;
-  redis_.translated = args->front();
+  redis_.translated = command->words[0];
   RewrittenArgs& rewritten = kept->emplace_front();
   rewritten.texts = std::move(form.args);
   rewritten.views.assign(rewritten.texts.begin(), rewritten.texts.end());
-  *args = rewritten.views;
+  *command = {.words = rewritten.views,
+              .bytes = command->bytes,
+              .spec = node_.state(0).names.Find(rewritten.views, names_)};
   return true;
 }
 

@@ -20,7 +20,6 @@
 #include "engine/session/redis_source.h"
 #include "net/replication/ack_sender.h"
 #include "net/replication/sync_replication.h"
-#include "net/wire/resp_parser.h"
 
 namespace norn::net {
 
@@ -43,7 +42,7 @@ class BatchApplier {
   // `raw` has the bytes that `batch` was parsed from. Parks. After a failure the data is no state of the primary's: the caller must
   // leave the primary's history before it parks, or a snapshot could name that history.
   // `meanwhile` is as in ReplicationHost::Apply.
-  Result Apply(const CommandBatch& batch, std::string_view raw,
+  Result Apply(std::span<const StreamCommand> batch, std::string_view raw,
                absl::FunctionRef<void()> meanwhile);
   bool in_transaction() const { return progress_.in_transaction(); }
   // Returns the bytes of the transaction that has not ended yet.
@@ -59,14 +58,14 @@ class BatchApplier {
   };
 
   // Applies the commands between two COMMITs.
-  Result ApplySpans(const CommandBatch& batch, std::span<const ParsedCommand> part,
-                    std::string_view raw, absl::FunctionRef<void()> meanwhile);
+  Result ApplySpans(std::span<const StreamCommand> part, std::string_view raw,
+                    absl::FunctionRef<void()> meanwhile);
   // Applies commands that all have the writer redis_.release.
-  Result ApplyPart(const CommandBatch& batch, std::span<const ParsedCommand> part,
-                   std::string_view raw, absl::FunctionRef<void()> meanwhile);
-  // Points `args` to norn's form of a command of Redis, which it adds to `kept`. If there is none, `missed` says why.
-  bool RewriteRedisForm(std::span<const std::string_view>* args,
-                        std::forward_list<RewrittenArgs>* kept, std::optional<MissedWrite>* missed);
+  Result ApplyPart(std::span<const StreamCommand> part, std::string_view raw,
+                   absl::FunctionRef<void()> meanwhile);
+  // Replaces a command of Redis by norn's form, whose arguments it adds to `kept`. If there is none, `missed` says why.
+  bool RewriteRedisForm(StreamCommand* command, std::forward_list<RewrittenArgs>* kept,
+                        std::optional<MissedWrite>* missed);
   // Tells whether this node can run a command with this row, which may be null; if not, `missed` says why.
   bool CanRun(const CommandSpec* spec, std::span<const std::string_view> words,
               std::optional<MissedWrite>* missed);

@@ -569,7 +569,7 @@ void ReplicaLink::ApplyStream(PrimaryConnection& link, Course* course) {
   owner_.OnLinkUp(true);
   acks_.BeginStream();
   ByteBuffer& input = link.reader().input();
-  StreamParser batches(input);
+  StreamParser batches(input, node_.state(0));
   const RespParser& parser = batches.parser();
   Duration drain_time = kDrainTimeMax;
   for (Instant applied_at = Now();;) {
@@ -578,11 +578,10 @@ void ReplicaLink::ApplyStream(PrimaryConnection& link, Course* course) {
     acks_.load().NoteWait(Now() - applied_at);
     const auto& [batch, consumed, outcome] = batches.Next();
     if (sync_.on() && !paused_ && !applier_.in_transaction()) ahead_.BeginBatch(link.reader());
-    if (!batch.commands.empty() && !AwaitMemory(batch, consumed)) return;
-    if (!batch.commands.empty() && !ApplyBatch(batch, input.view().substr(0, consumed), batches))
-      return;
+    if (!batch.empty() && !AwaitMemory(batch, consumed)) return;
+    if (!batch.empty() && !ApplyBatch(batch, input.view().substr(0, consumed), batches)) return;
     ahead_.EndBatch();
-    if (batch.commands.empty() && consumed > 0) return LeaveDamagedStream("empty commands");
+    if (batch.empty() && consumed > 0) return LeaveDamagedStream("empty commands");
     input.Consume(consumed);
     if (node_.state(0).budget.tight && !batches.is_ahead()) {
       ReleaseLongBuffers(input, consumed);
@@ -643,7 +642,7 @@ void ReplicaLink::ReleaseLongBuffers(ByteBuffer& input, size_t consumed_bytes) {
   input.Swap(fitting);
 }
 
-bool ReplicaLink::AwaitMemory(const CommandBatch& batch, size_t batch_bytes) {
+bool ReplicaLink::AwaitMemory(std::span<const StreamCommand> batch, size_t batch_bytes) {
   ExecutorState& state = node_.state(0);
   unbudgeted_bytes_ += batch_bytes;
   if (unbudgeted_bytes_ >= state.budget.step_bytes) {
@@ -652,10 +651,8 @@ bool ReplicaLink::AwaitMemory(const CommandBatch& batch, size_t batch_bytes) {
   }
   if (!state.budget.writes_wait && !state.budget.exhausted) return true;
   uint64_t flags = 0;
-  for (const ParsedCommand& parsed : batch.commands) {
-    const CommandSpec* const spec =
-        state.names.Resolve({&batch.words[parsed.first_word], parsed.word_count}).spec;
-    if (spec != nullptr) flags |= spec->flags;
+  for (const StreamCommand& command : batch) {
+    if (command.spec != nullptr) flags |= command.spec->flags;
   }
   if ((flags & (kWrite | kMayReplicate)) == 0) return true;
   const bool grows =
@@ -695,11 +692,11 @@ void ReplicaLink::LeaveHistory() {
   owner_.OnDataMissed();
 }
 
-bool ReplicaLink::ApplyBatch(const CommandBatch& batch, std::string_view raw,
+bool ReplicaLink::ApplyBatch(std::span<const StreamCommand> batch, std::string_view raw,
                              StreamParser& batches) {
   // While memory is short, the input must be free to shrink after each batch.
   const BatchApplier::Result result = applier_.Apply(batch, raw, [&] {
-    if (!node_.state(0).budget.tight) batches.ParseAhead();
+    if (!node_.state(0).budget.tight) batches.ParseAhead(/*finds_slots=*/sync_.enabled());
   });
   if (result.damaged) LeaveDamagedStream("unexpected bytes between commands");
   if (result.missed) Miss(*result.missed);

@@ -142,7 +142,7 @@ class ReplicaLink {
   // Adds to the input. After Stop it takes only what has arrived, for `drain_time` in all. Returns false if the link must end. Parks.
   bool ReadStream(LinkReader& reader, Duration* drain_time);
   // Parks while memory is being freed; the primary holds the stream meanwhile. Returns false if the link must end.
-  bool AwaitMemory(const CommandBatch& batch, size_t batch_bytes);
+  bool AwaitMemory(std::span<const StreamCommand> batch, size_t batch_bytes);
   // Defragments if a command or transaction of `bytes` needs that. The primary has evicted for it. Parks.
   void CompactForInput(size_t bytes);
   void ReleaseLongBuffers(ByteBuffer& input, size_t consumed_bytes);
@@ -151,7 +151,8 @@ class ReplicaLink {
   // The data here is no longer a state of the primary's, and only a full copy makes it one again.
   void LeaveHistory();
   // Returns false if the link must end.
-  bool ApplyBatch(const CommandBatch& batch, std::string_view raw, StreamParser& batches);
+  bool ApplyBatch(std::span<const StreamCommand> batch, std::string_view raw,
+                  StreamParser& batches);
   void Miss(const MissedWrite& missed);
   bool Stopped(uint64_t generation) const { return generation != generation_; }
   Instant Now() { return node_.env().clock().Now(); }

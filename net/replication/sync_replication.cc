@@ -236,10 +236,9 @@ void SyncReplication::MarkOwn(std::span<const uint16_t> slots, bool all) {
   if (rule_.counted.empty() || data_id_.needs_log()) Advance();
 }
 
-void SyncReplication::Mark(const CommandSpec* spec, std::span<const std::string_view> words,
-                           StreamOffset end) {
+void SyncReplication::Mark(const StreamCommand& command, StreamOffset end) {
   const size_t known = marked_.slots().size();
-  const bool changes_any = marked_.AddCommand(spec, words);
+  const bool changes_any = marked_.AddCommand(command.spec, command.words, command.only_slot);
   gate_.Mark(marked_.slots().subspan(known), changes_any, end);
 }
 

@@ -94,7 +94,7 @@ class SyncReplication : private JournalListener {
   // Fills in what identifies this node, if it takes part.
   void Sign(Ack& ack, StreamOffset safe_offset) const;
   // Notes a command of the stream that ends at `end`. StampMarked must follow before it runs, and before the fiber parks.
-  void Mark(const CommandSpec* spec, std::span<const std::string_view> words, StreamOffset end);
+  void Mark(const StreamCommand& command, StreamOffset end);
   // Shows the commands that were marked since the last call to the other executors.
   void StampMarked();
   void OnCommit(StreamOffset offset);

@@ -32,20 +32,22 @@ const CommandSpec* WrittenSlots::SpecOf(std::span<const std::string_view> args) 
   return spec;
 }
 
-bool WrittenSlots::AddCommand(const CommandSpec* spec, std::span<const std::string_view> args) {
-  const bool changes_any = spec == nullptr || !AddKeys(*spec, args);
+bool WrittenSlots::AddCommand(const CommandSpec* spec, std::span<const std::string_view> args,
+                              std::optional<SlotId> first_slot) {
+  const bool changes_any = spec == nullptr || !AddKeys(*spec, args, first_slot);
   all_ |= changes_any;
   return changes_any;
 }
 
-bool WrittenSlots::AddKeys(const CommandSpec& spec, std::span<const std::string_view> args) {
+bool WrittenSlots::AddKeys(const CommandSpec& spec, std::span<const std::string_view> args,
+                           std::optional<SlotId> first_slot) {
   const bool writes = spec.Has(kWrite) || spec.placement == Placement::kScript;
   if (spec.Has(kPubSub) || (!writes && spec.key_spec_count == 0)) return true;
   if (!slot_rules_ && spec.Has(kFollowsLinks)) return false;
   const auto first = static_cast<size_t>(spec.first_key);
   const bool one_slot = slot_rules_ || spec.first_key == spec.last_key;
   if (one_slot && spec.simple_keys && first > 0 && first < args.size()) {
-    slots_.push_back(KeySlot(args[first]).value);
+    slots_.push_back((first_slot ? *first_slot : KeySlot(args[first])).value);
     return true;
   }
   const auto keys = FindKeys(spec, args);

@@ -8,6 +8,17 @@
 #include "engine/session/redis_source.h"
 
 namespace norn {
+namespace {
+
+// Does what RouteToOnePartition would do for a command whose only key is `key`.
+void RouteByKey(CommandRef& command, const Key& key, const KeyMap& map) {
+  command.first_key_hash = key.hash;
+  command.first_key_slot = key.slot;
+  command.has_first_key_hash = true;
+  command.partition = map.ShardOf(key);
+}
+
+}  // namespace
 
 bool ApplyPlan::IsPlainWrite(const CommandSpec& spec,
                              std::span<const std::string_view> args) const {
@@ -31,7 +42,7 @@ size_t ApplyPlan::Read(std::span<const StreamCommand> commands, const Session& s
   bool in_transaction = false;
   steps_.clear();
   markers_.clear();
-  for (const auto& [args, bytes, redis, spec] : commands) {
+  for (const auto& [args, bytes, redis, spec, only_key, only_slot] : commands) {
     const auto count = static_cast<uint32_t>(args.size());
     if (spec == nullptr || !PassesGates(*spec, count, session)) break;
     if (redis != nullptr && IsModuleCommand(args[0])) break;  // its handler changes `redis`
@@ -40,7 +51,11 @@ size_t ApplyPlan::Read(std::span<const StreamCommand> commands, const Session& s
       step.command = {
           .spec = spec, .words = args.data(), .word_count = count, .request_bytes = bytes};
       step.db = read.db;
-      step.has_one_shard = RouteToOnePartition(step.command, state_.view());
+      if (only_key) {
+        RouteByKey(step.command, *only_key, state_.key_map);
+      } else {
+        step.has_one_shard = RouteToOnePartition(step.command, state_.view());
+      }
     } else if (spec->Has(in_transaction ? kRunsMulti : kOpensMulti) && count == 1) {
       in_transaction = !in_transaction;
       markers_.push_back(spec);
