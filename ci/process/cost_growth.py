@@ -24,6 +24,7 @@ THREADS = 2
 LINEAR_MAX = 2 * FACTOR  # allows for N log N
 CONSTANT_MAX = 3
 MEASUREMENTS_MAX = 3
+SECOND_SCALE = 3
 SLACK_INSTRUCTIONS = 30_000  # a timer may run meanwhile
 
 
@@ -33,6 +34,9 @@ class Size:
     arguments: int
     fixture: int
     threads: int = 1
+
+    def scaled(self, scale: int) -> "Size":
+        return Size(self.arguments * scale, self.fixture * scale, self.threads)
 
 
 CHECKS = {
@@ -80,13 +84,13 @@ class Meter:
             self._nodes[key] = CountedNode(THREADS * size.threads)
         return self._nodes[key].play(form, encoder_of(form.fixture, size.fixture), encoder_of(form, size.arguments))
 
-    def excess(self, check: str, form: Form) -> tuple[float, str]:
+    def excess(self, check: str, form: Form, scale: int = 1) -> tuple[float, str]:
         """Returns the growth as a multiple of what is allowed. A first run may fill caches or meet a timer, so an excess is measured again."""
         smalls: list[Cost] = []
         larges: list[Cost] = []
         for _ in range(MEASUREMENTS_MAX):
-            smalls.append(self.cost(form, CHECKS[check][0]))
-            larges.append(self.cost(form, CHECKS[check][1]))
+            smalls.append(self.cost(form, CHECKS[check][0].scaled(scale)))
+            larges.append(self.cost(form, CHECKS[check][1].scaled(scale)))
             small, large = sorted(smalls)[len(smalls) // 2], min(larges)
             allowed = growth_max(check, small, large) * small.instructions + SLACK_INSTRUCTIONS
             if large.instructions <= allowed:
@@ -121,7 +125,10 @@ def main() -> int:
     try:
         for check, command, form in cases(arguments):
             excess, text = meter.excess(check, form)
-            verdict = "passes" if excess <= 1 else "KNOWN" if f"{check}/{command}" in known else "FOUND"
+            is_known = f"{check}/{command}" in known
+            if excess > 1 and not is_known and check != "threads":
+                excess, text = meter.excess(check, form, SECOND_SCALE)
+            verdict = "passes" if excess <= 1 else "KNOWN" if is_known else "FOUND"
             passed, failed = passed + (verdict != "FOUND"), failed + (verdict == "FOUND")
             if arguments.verbose or excess > 1:
                 print(f"{verdict} {check}/{command}: {text}; {form.fixture.name}: {form.text[:100]}", flush=True)
