@@ -6,6 +6,7 @@
 
 #include "engine/base/number.h"
 #include "scenarios/testbed/operations/steps/orders.h"
+#include "scenarios/testbed/spec/exact_run.h"
 #include "scenarios/testbed/workloads/concurrent/watchers.h"
 
 namespace norn::scenarios::workloads {
@@ -52,7 +53,8 @@ class CommitWatch {
         Draw(over_slots ? kSightingOverSlots : kSightings[site_.prng().Below(kSightings.size())]);
     const Answer before = reader_.Ask(set.node, {select_, Info(), read, {"EXISTS", key_}});
     if (before.text() != "1") return;
-    const bool all = own_database_ && site_.prng().OneIn(3);
+    // A flush cancels a slot move, which must succeed in an exact run.
+    const bool all = own_database_ && site_.prng().OneIn(3) && !IsExactRun(site_.scenario());
     const Words write =
         Draw(all ? kDeletionOfAll : kDeletions[site_.prng().Below(kDeletions.size())]);
     site_.Together(2, [&](size_t i) {
