@@ -33,6 +33,7 @@ constexpr Duration kDismissalMax = Duration::Millis(500);
 constexpr Duration kDismissalLook = Duration::Millis(1);
 // Only a step renews the lease.
 constexpr int64_t kStepsPerLeaseMin = 3;
+constexpr std::string_view kWitnessLine = "This node is a witness: it only votes.";
 
 // A word of `bind`.
 bool IsLoopbackBind(std::string_view word) {
@@ -183,7 +184,7 @@ void Cluster::JoinBusDuringLoad() {
 }
 
 absl::Status Cluster::Start() {
-  if (options().cluster_witness) state().log.Notice("This node is a witness: it only votes.");
+  if (options().cluster_witness || duty_.witness) state().log.Notice("{}", kWitnessLine);
   if (absl::Status empty = startup_.CheckEndpointOnly(keys_); !empty.ok()) return empty;
   while (port_ == Port::kOpening) clock_.Wait(Instant::Never());
   // The port stays closed meanwhile: refused connections tell the peers that this node is gone.
@@ -204,6 +205,11 @@ absl::Status Cluster::Start() {
     if (absl::Status failed = saver_.FirstSaveError(); !failed.ok()) return failed;
     saver_.AwaitProgress(Now() + kTick);
   }
+  // `norn-sim explain` would take a spare node that restarts for a primary.
+  const cluster::ClusterNode& self = member_->view().self();
+  if (self.is_primary() && !member_->view().HasSlots(self.shard) && !self.told.witness &&
+      !options().endpoint_only && member_->view().nodes().size() > 1)
+    state().log.Notice("This node has no slots, and follows no primary.");
   migrations_.imports().HideKeys();
   discovery_.Start(BusPort());
   return absl::OkStatus();
@@ -249,6 +255,7 @@ void Cluster::SetDuty(NodeDuty duty) {
   cluster::MemberOptions changed = member_->options();
   changed.witness = options().cluster_witness || duty.witness;
   changed.endpoint_only = options().endpoint_only || duty.retired;
+  if (changed.witness && !member_->options().witness) state().log.Notice("{}", kWitnessLine);
   member_.Do(input::Options{.options = changed, .now = Now()});
   Pump();
 }
