@@ -40,7 +40,10 @@ void StatusService::OnMemberInput() {
   if (!has_changed && now < observe_at_ && !member->election().manual_running()) return;
   observe_at_ = now + kObserveEvery;
   info_.clear();
-  history_.Observe(*member, now, node_.env().clock().Wall());
+  for (const Failover& failover : history_.Observe(*member, now, node_.env().clock().Wall())) {
+    if (failover.cause != FailoverCause::kPlanned && failover.duration_ms >= 0)
+      node_.state(0).log.Notice("{}", FailoverLogLine(failover));
+  }
   LogMajority(member->view(), now);
 }
 

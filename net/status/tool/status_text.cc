@@ -425,12 +425,8 @@ std::vector<std::string> SurvivalLines(const ClusterStatus& status) {
 }
 
 std::string FailoverLine(const ClusterStatus& status, const Failover& failover) {
-  constexpr std::array kCauses = {"planned",      "it fell silent",   "its process ended",
-                                  "it restarted", "its disk stalled", "it gave way"};
-  return fmt::format("{} replaced {}{}: {}", status.NameOfId(failover.to),
-                     status.NameOfId(failover.from),
-                     failover.duration_ms < 0 ? "" : " in " + MillisText(failover.duration_ms),
-                     kCauses.at(static_cast<size_t>(failover.cause)));
+  return fmt::format("{} replaced {}{}", status.NameOfId(failover.to),
+                     status.NameOfId(failover.from), OutageText(failover));
 }
 
 std::string BytesText(int64_t bytes) { return HumanBytes(static_cast<uint64_t>(bytes)); }
