@@ -9,6 +9,7 @@
 #include <cerrno>
 #include <ctime>
 
+#include "net/status/tool/bundle.h"
 #include "server/env/data_modes.h"
 #include "server/env/errno_status.h"
 
@@ -89,7 +90,8 @@ void LogFile::Retain(std::string_view text) {
   const std::lock_guard lock(retained_mutex_);
   (first_lines_.size() < kFirstLinesBytes ? first_lines_ : last_lines_) += text;
   if (last_lines_.size() < 2 * kLastLinesBytes) return;
-  last_lines_.erase(0, last_lines_.rfind('\n', last_lines_.size() - kLastLinesBytes) + 1);
+  last_lines_.replace(0, last_lines_.rfind('\n', last_lines_.size() - kLastLinesBytes),
+                      net::status::kMissingLinesRemark);
 }
 
 std::string LogFile::RetainedLines() {

@@ -40,6 +40,7 @@
 #include "server/env/real_env.h"
 #include "server/local/local_cluster.h"
 #include "server/local/node_configs.h"
+#include "server/process/earlier_log.h"
 #include "server/process/leftovers.h"
 #include "server/process/oom_score.h"
 #include "server/process/process.h"
@@ -347,6 +348,7 @@ int Serve(const char* program, config::Config config, local::LocalCluster* nodes
                              .logfile = options.logfile,
                              .log_sink = {},
                              .has_spare_executor = options.cluster_enabled});
+  LogWithEarlierLines retained_log(env.log_file());
   ProcessOptions process(env, program, threads);
   if (options.syslog_enabled) {
     env.log_file().OpenSyslog(options.syslog_ident, options.syslog_facility);
@@ -379,7 +381,7 @@ int Serve(const char* program, config::Config config, local::LocalCluster* nodes
   });
   const int code = env.Run([&](env::Env& world) {
     host = std::make_unique<net::NodeHost>(world, config,
-                                           FactsOfHost(supervisor, ring.ok(), env.log_file()));
+                                           FactsOfHost(supervisor, ring.ok(), retained_log));
     const net::ProcessHooks hooks(
         {.apply_effect = [&](config::Effect effect,
                              const config::Options& after) { return process.Apply(effect, after); },

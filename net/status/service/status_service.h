@@ -3,7 +3,7 @@
 // a missing majority.
 //
 //   NODESTATUS [SELF]              [fields as in INFO, LayoutNodesText, FailoversText]; SELF lists only this node
-//   NODERECORDS LOG                the retained lines of the log
+//   NODERECORDS LOG                the retained lines of the log, after the end of the previous process's
 //   NODERECORDS LIST               the names of the recordings
 //   NODERECORDS READ name offset   the next bytes of one; none at its end
 

@@ -74,13 +74,18 @@ class NodeCollector {
         "settings only. Copy its log, and any directory flight, to " + directory_;
     if (Succeeded(log)) {
       Write(kBundleLogFile, log.text);
-      collected = fmt::format("settings, log, and {} bytes of recordings", CopyRecordings());
+      lacks_earlier_log_ = !log.text.contains(kEarlierLinesRemark);
+      collected = fmt::format(
+          "settings, log {}{}, and {} bytes of recordings",
+          lacks_earlier_log_ ? "of this process alone" : "with the end of the earlier process's",
+          log.text.contains(kMissingLinesRemark) ? ", without its middle" : "", CopyRecordings());
     }
     if (!status_.ok()) return status_;
     return collected;
   }
 
   const std::string& settings() const { return settings_; }
+  bool lacks_earlier_log() const { return lacks_earlier_log_; }
 
  private:
   // A command that a server lacks is no failure of the bundle.
@@ -126,6 +131,7 @@ class NodeCollector {
   ServerLink& link_;
   const std::string directory_;
   std::string settings_;
+  bool lacks_earlier_log_ = false;
   absl::Status status_;
 };
 
@@ -154,6 +160,7 @@ absl::Status WriteBundle(env::Env& env, const Target& target, const ClusterStatu
   env.executor().Park(env.clock().Now() + kRecorderDelay);
   const std::vector<NodeRow> rows = NodeRows(status);
   std::map<size_t, std::string> settings;  // by row
+  bool lacks_earlier_log = false;
   const auto collect = [&](size_t row) {
     const NodeStatus& node = status.nodes[rows[row].node];
     std::string name = node.name;
@@ -169,6 +176,7 @@ absl::Status WriteBundle(env::Env& env, const Target& target, const ClusterStatu
       NodeCollector collector(disk, *link, path(kBundleNodesDirectory) + "/" + name);
       collected = collector.Run(node.report);
       if (!collector.settings().empty()) settings[row] = collector.settings();
+      lacks_earlier_log |= collector.lacks_earlier_log();
     }
     tell(
         fmt::format("{}: {}", name,
@@ -176,6 +184,11 @@ absl::Status WriteBundle(env::Env& env, const Target& target, const ClusterStatu
     result.Update(collected.status());
   };
   AskAll(env.executor(), rows.size(), collect, kCollectedAtOnce);
+  if (lacks_earlier_log) {
+    tell(
+        "A node finds the log of its earlier process only in its logfile. If one without it has "
+        "restarted since the incident, add that log to its directory as a .log file.");
+  }
   if (MessageOf(result).starts_with("\"NOPERM"))
     tell("The user needs +noderecords +config|get. Remove the directory before you try again.");
   if (!settings.empty())

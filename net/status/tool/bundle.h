@@ -19,6 +19,11 @@ inline constexpr std::string_view kBundleSettingsFile = "norn.conf";
 inline constexpr std::string_view kBundleLogFile = "norn.log";
 inline constexpr std::string_view kBundleNodesDirectory = "nodes";
 
+// Remarks in a node's log. The first follows the lines of its earlier processes, and the second replaces the middle of a long log.
+inline constexpr std::string_view kEarlierLinesRemark =
+    "  The lines above are of earlier processes.";
+inline constexpr std::string_view kMissingLinesRemark = "  Lines are left out here.";
+
 struct ClusterStatus;
 struct Target;
 
