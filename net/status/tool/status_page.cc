@@ -6,6 +6,7 @@
 #include <functional>
 #include <optional>
 #include <span>
+#include <utility>
 #include <vector>
 #include "net/status/tool/key_usage.h"
 #include "net/status/tool/status_text.h"
@@ -21,21 +22,21 @@ constexpr size_t kPageEventsMax = 12;
 constexpr size_t kLabelledBarsMax = 12;
 
 constexpr std::string_view kPageStyle = R"(
-:root{color-scheme:light dark;--ok:#1a7f4b;--warn:#a86400;--bad:#c62f2f;--line:#8884;--soft:#8881;--plot:#3572c6}
-body{font:14px/1.45 system-ui,sans-serif;margin:0}main{max-width:1180px;margin:auto;padding:16px 24px;overflow-wrap:anywhere}
-body.stale:before,body.held:before{display:block;position:fixed;bottom:0;width:100%;padding:6px 24px;background:var(--warn);color:#fff}
-body.stale:before{content:'Out of date: norn-server --status does not answer.'}body.stale main{opacity:.5}
-body.held:before{content:'Updates pause while text is selected.'}
-h1{font-size:20px;font-weight:500;margin:4px 0}h1 b{background:var(--c);color:#fff;padding:2px 10px;border-radius:4px;text-transform:uppercase}
+:root{color-scheme:light dark;--ok:#17734a;--warn:#8f5500;--bad:#bd2a2a;--note:#666;--on:#fff;--line:#8884;--soft:#8881;--plot:#3572c6}
+@media(prefers-color-scheme:dark){:root{--ok:#5fd394;--warn:#f0b34f;--bad:#ff8f87;--note:#aaa;--on:#121212;--plot:#7fb0f5}}
+body{font:14px/1.45 system-ui,sans-serif;margin:0}main{max-width:1180px;margin:auto;padding:16px min(24px,3vw);overflow-wrap:anywhere}
+body.stale:before{content:'Out of date: norn-server --status does not answer.';position:fixed;z-index:1;inset:auto 0 0;padding:6px 24px;background:var(--warn);color:var(--on)}
+body.stale main{filter:grayscale(1);padding-bottom:64px}
+h1{font-size:20px;font-weight:500;margin:4px 0}h1 b{background:var(--c);color:var(--on);padding:2px 10px;border-radius:4px;text-transform:uppercase}
 h2{font-size:15px;margin:22px 0 6px}p{margin:4px 0}small,th,time,figcaption{opacity:.75;font-weight:400}
-.ok{--c:var(--ok)}.warn{--c:var(--warn)}.bad{--c:var(--bad)}.note{--c:#888}
+.ok{--c:var(--ok)}.warn{--c:var(--warn)}.bad{--c:var(--bad)}.note{--c:var(--note)}
 .problem{border-left:4px solid var(--c);background:var(--soft);padding:4px 12px;margin:6px 0}pre{white-space:pre-wrap;margin:6px 0;font-size:12px}
 .wide{overflow-x:auto}table{border-collapse:collapse;white-space:nowrap}th,td{text-align:left;padding:2px 14px 2px 0}
 #nodes{width:100%}#nodes tr.first{border-top:1px solid var(--line)}tr.bad,tr.warn,th.bad{color:var(--c);font-weight:600;opacity:1}
-.tile{display:block;border:2px solid var(--c);border-radius:4px;padding:2px 8px;margin:2px 0}.primary{background:var(--c);color:#fff}
+.tile{display:block;border:2px solid var(--c);border-radius:4px;padding:2px 8px;margin:2px 0}.primary{background:var(--c);color:var(--on)}
 .small{margin-bottom:8px;font-size:11px}.small td,.small th{padding:0 4px 0 0;text-align:center}.small .tile{padding:0;width:22px}
-svg{display:block;width:100%;background:var(--soft)}rect{fill:var(--c,var(--plot))}rect.odd{opacity:.7}
-polyline{fill:none;stroke:var(--plot);stroke-width:2;vector-effect:non-scaling-stroke}
+svg{display:block;width:100%;background:var(--soft)}rect{fill:var(--c,var(--plot))}rect.odd{opacity:.7}rect.unknown{fill:var(--line)}
+polyline{fill:none;stroke:var(--plot);stroke-width:2;stroke-linecap:round;vector-effect:non-scaling-stroke}
 .columns{display:grid;grid-template-columns:repeat(auto-fit,minmax(240px,1fr));gap:0 24px}ol{margin:4px 0;padding-left:24px}li b{color:var(--bad)}
 figure{margin:0 0 8px;display:grid;grid-template-columns:auto 1fr;gap:0 6px}figcaption{grid-column:1/3}figure svg{border:solid #888;border-width:0 0 1px 1px}
 .x,.y{display:flex;justify-content:space-between;font-size:11px;opacity:.75;white-space:nowrap}.y{flex-direction:column;text-align:right;line-height:1}
@@ -148,55 +149,82 @@ struct Scale {
 constexpr Scale kLoadScale = {100, [](int64_t ops) { return fmt::format("{} ops/s", ops); }};
 constexpr Scale kLagScale = {1 << 20, BytesText};
 
-// Draws a bar for each shard or, with `span_s`, a line over that time.
-std::string PlotHtml(std::string_view title, const Scale& scale, std::span<const int64_t> values,
+// A figure is nullopt where a node has not reported it.
+using Figures = std::vector<std::optional<int64_t>>;
+
+// Draws a bar for each shard or, with `span_s`, a line over that time. Figures that are not known are shaded.
+std::string PlotHtml(std::string_view title, const Scale& scale, const Figures& values,
                      std::optional<int64_t> span_s = {}) {
   if (values.empty()) return {};
   int64_t top = scale.top_min;
   while (top < std::ranges::max(values) && top < INT64_MAX / 2) top *= 2;
   std::string marks;
+  std::string points;
   std::string ticks;
   for (size_t i = 0; i < values.size(); ++i) {
-    const double y = 99 - 98 * static_cast<double>(values[i]) / static_cast<double>(top);
-    marks += span_s ? fmt::format("{}.5,{:.1f} ", i, y)
-                    : fmt::format(
-                          "<rect x={}.1 y={:.1f} width=0.8 height=100><title>shard {}: {}"
-                          "</title></rect>",
-                          i, y, i + 1, scale.label(values[i]));
+    const std::optional<int64_t> value = values[i];
+    const double y = 99 - 98 * static_cast<double>(value.value_or(0)) / static_cast<double>(top);
+    if (!value) {
+      marks += fmt::format(
+          "<rect class=unknown x={} width=1 height=100><title>not known</title></rect>", i);
+    } else if (span_s) {
+      points += fmt::format("{}.5,{:.1f} ", i, y);
+    } else {
+      marks += fmt::format(
+          "<rect x={}.1 y={:.1f} width=0.8 height=100><title>shard {}: {}</title></rect>", i, y,
+          i + 1, scale.label(*value));
+    }
+    if (!points.empty() && (!value || i + 1 == values.size()))
+      marks += "<polyline points='" + std::exchange(points, "") + "'/>";
     if (values.size() <= kLabelledBarsMax || i == 0 || i + 1 == values.size())
       ticks += fmt::format("<span>{}</span>", i + 1);
   }
-  if (span_s) marks = "<polyline points='" + marks + "'/>";
   if (span_s) ticks = fmt::format("<span>{} s ago</span><span>now</span>", *span_s);
   return fmt::format(
-      "<figure><figcaption>{}</figcaption><div class=y><span>{}</span><span>{}</span><span>0</span>"
+      "<figure><figcaption>{}{}</figcaption><div "
+      "class=y><span>{}</span><span>{}</span><span>0</span>"
       "</div><svg height=72 viewBox='0 0 {} 100' preserveAspectRatio=none>{}</svg>"
       "<div class='x{}'>{}</div></figure>\n",
-      title, scale.label(top), scale.label(top / 2), values.size(), marks,
+      title, std::ranges::min(values) ? "" : " (grey: not known)", scale.label(top),
+      scale.label(top / 2), values.size(), marks,
       span_s || values.size() > kLabelledBarsMax ? "" : " bars", ticks);
+}
+
+struct ShardFigures {
+  Figures load;
+  Figures lag;  // the greatest of the replicas
+};
+
+// Only primaries count for the load, because a replica's figure includes the writes that it applies.
+ShardFigures FiguresByShard(const ClusterStatus& status, std::span<const NodeRow> rows) {
+  ShardFigures figures{Figures(status.shards.size()), Figures(status.shards.size(), 0)};
+  for (const NodeRow& row : rows) {
+    if (!row.shard) continue;
+    std::optional<int64_t>& lag = figures.lag[*row.shard];
+    if (row.node == status.shards[*row.shard].primary()) {
+      figures.load[*row.shard] = row.ops_per_second;
+    } else {
+      lag = lag && row.lag_bytes ? std::max(lag, row.lag_bytes) : std::nullopt;
+    }
+  }
+  return figures;
 }
 
 std::string PlotsHtml(const ClusterStatus& status, std::span<const NodeRow> rows,
                       const Timeline* timeline) {
-  std::vector<int64_t> load(status.shards.size());
-  std::vector<int64_t> lag(status.shards.size());
-  for (const NodeRow& row : rows) {
-    if (!row.shard) continue;
-    load[*row.shard] += row.ops_per_second.value_or(0);
-    lag[*row.shard] = std::max(lag[*row.shard], row.lag_bytes.value_or(0));
-  }
-  std::string html = "<h2>Load and lag</h2><div class=columns>" +
-                     PlotHtml("Load by shard", kLoadScale, load) +
-                     PlotHtml("Lag by shard, in bytes", kLagScale, lag);
+  const ShardFigures shards = FiguresByShard(status, rows);
+  const std::string html = "<h2>Load and lag</h2><div class=columns>" +
+                           PlotHtml("Load by shard, on its primary", kLoadScale, shards.load) +
+                           PlotHtml("Lag by shard, in bytes", kLagScale, shards.lag);
   if (timeline == nullptr || timeline->samples.empty()) return html + "</div>";
-  load.clear();
-  lag.clear();
+  Figures load;
+  Figures lag;
   for (const Timeline::Sample& sample : timeline->samples) {
     load.push_back(sample.ops_per_second);
     lag.push_back(sample.lag_bytes);
   }
   const int64_t span_s = (status.unix_ms - timeline->samples.front().unix_ms) / 1000;
-  return html + PlotHtml("Load of all nodes", kLoadScale, load, span_s) +
+  return html + PlotHtml("Load of all primaries", kLoadScale, load, span_s) +
          PlotHtml("Greatest lag, in bytes", kLagScale, lag, span_s) + "</div>";
 }
 
@@ -210,7 +238,9 @@ std::string EventsHtml(const ClusterStatus& status, const Timeline* timeline) {
   std::string html = "<div id=events><h2>Recent events</h2>";
   for (const auto& [unix_ms, text] : events)
     html += fmt::format("<p><time>{}</time> {}</p>\n", ClockText(unix_ms), HtmlText(text));
-  return html + (events.empty() ? "<p>None.</p></div>" : "</div>");
+  return html + (events.empty()
+                     ? "<p>None that the tool has seen, or that a node remembers.</p></div>"
+                     : "</div>");
 }
 
 std::string NodesHtml(const ClusterStatus& status, std::span<const NodeRow> rows) {
@@ -230,11 +260,15 @@ std::string NodesHtml(const ClusterStatus& status, std::span<const NodeRow> rows
 void Timeline::Add(const ClusterStatus& status) {
   Sample sample{.unix_ms = status.unix_ms};
   std::map<std::string, std::string_view> now = {{"The verdict", NameOf(status.verdict)}};
-  for (const NodeRow& row : NodeRows(status)) {
-    sample.ops_per_second += row.ops_per_second.value_or(0);
-    sample.lag_bytes = std::max(sample.lag_bytes, row.lag_bytes.value_or(0));
-    now[status.nodes[row.node].name] = NameOf(status.nodes[row.node].state);
+  for (const NodeStatus& node : status.nodes) now[node.name] = NameOf(node.state);
+  const ShardFigures shards = FiguresByShard(status, NodeRows(status));
+  if (!shards.load.empty() && std::ranges::min(shards.load)) {
+    sample.ops_per_second = std::ranges::fold_left(
+        shards.load, int64_t{0},
+        [](int64_t sum, std::optional<int64_t> load) { return sum + load.value_or(0); });
   }
+  if (!shards.lag.empty() && std::ranges::min(shards.lag))
+    sample.lag_bytes = std::ranges::max(shards.lag);
   for (const auto& [subject, state] : now) {
     const auto before = states.find(subject);
     if (before != states.end() && before->second != state)
@@ -260,13 +294,17 @@ std::string StatusPage(const ClusterStatus& status, const Timeline* timeline) {
     html += EventsHtml(status, timeline);
   } else {
     const std::vector<NodeRow> rows = NodeRows(status);
-    html += ProblemsHtml(status) +
-            SectionHtml("exposure", "What a failure can lose", ExposureLines(status)) +
-            ZonesHtml(status, rows) + SlotsHtml(status) + PlotsHtml(status, rows, timeline) +
-            KeyUsageHtml(status) + "<div class=columns>" +
-            SectionHtml("survival", "What it would survive", SurvivalLines(status)) +
-            EventsHtml(status, timeline) + "</div>" + NodesHtml(status, rows) +
-            SectionHtml("tiers", "Values on SSD", TierLines(status));
+    // An empty part keeps its section, so that kRefreshScript finds each part at the same place.
+    for (const std::string& part :
+         {ProblemsHtml(status),
+          SectionHtml("exposure", "What a failure can lose", ExposureLines(status)),
+          ZonesHtml(status, rows), SlotsHtml(status), PlotsHtml(status, rows, timeline),
+          KeyUsageHtml(status),
+          "<div class=columns>" +
+              SectionHtml("survival", "What it would survive", SurvivalLines(status)) +
+              EventsHtml(status, timeline) + "</div>",
+          NodesHtml(status, rows), SectionHtml("tiers", "Values on SSD", TierLines(status))})
+      html += "<section>" + part + "</section>";
   }
   html += "</main>";
   if (timeline != nullptr) html += fmt::format("<script src='{}'></script>", kRefreshPath);
