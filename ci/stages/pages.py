@@ -197,7 +197,7 @@ def page_opens(out):
 def cause_problems(document: Document, lost: int, outage_s: float) -> list[str]:
     """What is wrong with the page of a primary that was cut off, given the figures of its run."""
     cause = document.text.get("cause", "")
-    wanted = ["node0, the primary of shard 0, was cut off", "node3 took over", "it was the only replica", "for detection",
+    wanted = ["node0, the primary of shard 1, was cut off", "node3 took over", "it was the only replica", "for detection",
               "cluster-node-timeout 1000", "for the election", "The clients' recovery", f"{lost} writes are lost"]
     problems = [f"the cause lacks `{words}`: {cause}" for words in wanted if words not in cause]
     told = re.search(r"took no writes for ([\d.]+) s", cause)

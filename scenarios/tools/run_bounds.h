@@ -17,6 +17,7 @@
 #include "scenarios/testbed/spec/check_choice.h"
 #include "scenarios/testbed/spec/names.h"
 #include "scenarios/testbed/spec/scenario_file.h"
+#include "scenarios/testbed/trace/page/write_page.h"
 
 namespace norn::scenarios {
 
@@ -59,14 +60,21 @@ class RunBounds {
     return "";
   }
 
-  // Keeps an earlier failure. A figure that was not measured meets no bound.
-  void Apply(RunResult& result) const {
-    for (const auto& [check, excess] : {std::pair("max_lost", LossExcess(result)),
-                                        std::pair("max_outage", OutageExcess(result))}) {
-      if (!result.passed() || excess.empty()) continue;
-      result.failed_check = check;
-      result.message = excess;
+  // Returns the bounds that were given. Keeps an earlier failure. A figure that was not measured meets no bound.
+  std::vector<CheckedBound> Apply(RunResult& result) const {
+    std::vector<CheckedBound> bounds;
+    if (lost_)
+      bounds.push_back({"max_lost", fmt::format("at most {} acknowledged writes are lost", *lost_),
+                        LossExcess(result, *lost_)});
+    if (outage_ns_)
+      bounds.push_back({"max_outage", "no outage is longer than " + FormatDuration(*outage_ns_),
+                        OutageExcess(result, *outage_ns_)});
+    for (const CheckedBound& bound : bounds) {
+      if (!result.passed() || bound.excess.empty()) continue;
+      result.failed_check = bound.name;
+      result.message = bound.excess;
     }
+    return bounds;
   }
 
   // Drawn plans have targets above the number of nodes. In a plan that is held to a bound, such a one is more likely a mistake.
@@ -91,26 +99,25 @@ class RunBounds {
     return is_cluster ? family != kWrite && family != kTransaction : family != kLedger;
   }
 
-  std::string LossExcess(const RunResult& result) const {
-    if (!lost_) return "";
+  static std::string LossExcess(const RunResult& result, uint64_t lost_max) {
     if (!CountsLosses(result))
       return "lost writes were not counted: that needs acknowledged writes of workload.write in a "
              "cluster, or of workload.ledger";
-    if (result.writes_lost <= *lost_) return "";
+    if (result.writes_lost <= lost_max) return "";
     return fmt::format("{} acknowledged writes were lost, and the bound is {}", result.writes_lost,
-                       *lost_);
+                       lost_max);
   }
 
-  std::string OutageExcess(const RunResult& result) const {
-    if (!outage_ns_) return "";
+  static std::string OutageExcess(const RunResult& result, int64_t outage_ns_max) {
     if (result.outages_measured == 0) return "no outage was measured: the nodes never took writes";
     if (result.outages_unended > 0)
       return "an outage lasted until the scenario's end, which meets no bound";
     // In milliseconds, as it is printed.
-    if (std::cmp_less_equal((result.outage_us + 500) / 1000, Duration::Nanos(*outage_ns_).millis()))
+    if (std::cmp_less_equal((result.outage_us + 500) / 1000,
+                            Duration::Nanos(outage_ns_max).millis()))
       return "";
     return fmt::format("the longest outage took {:.3f} s, and the bound is {}",
-                       OutageSeconds(result), FormatDuration(*outage_ns_));
+                       OutageSeconds(result), FormatDuration(outage_ns_max));
   }
 
   std::optional<int64_t> outage_ns_;

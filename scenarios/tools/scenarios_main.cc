@@ -181,7 +181,7 @@ std::string WritePage(const Scenario& scenario, const Arguments& arguments, uint
       fmt::format("{} run {} --seed {}{}", arguments.program, arguments.FileAndBounds(), seed,
                   arguments.plant.empty() ? "" : " --plant " + arguments.plant);
   return WritePage(scenario, arguments.report, command, seed, hash,
-                   [&arguments](RunResult& result) { arguments.bounds.Apply(result); });
+                   [&arguments](RunResult& result) { return arguments.bounds.Apply(result); });
 }
 
 // Every `stride`-th seed of the range, each with a line for people and three for the parent.

@@ -1,5 +1,5 @@
 // Finds the incident that matters most in a run, and tells it in a few sentences. Reads the page's data, and draws nothing.
-/* exported Cause, interruptionsOf, lostCount, mainInterruption, servedSpans */
+/* exported Cause, interruptionsOf, lostCount, mainInterruption, servedSpans, shardName */
 'use strict';
 
 // The spans in which some node took a shard's writes, by shard and in the order of their beginnings.
@@ -38,19 +38,49 @@ const lostCount = lost => lost.reduce((sum, [, , count]) => sum + count, 0);
 // The one that lost most writes, else the longest; of a run that fails a check, the last before that.
 function mainInterruption(data, all) {
   const failure = data.events.find(event => event[2] === 'check');
-  const own = all.filter(one => one.next !== one.old || one.lost.length || faultOf(data, one)?.lanes.includes(one.old));
+  const own = all.filter(one => one.next !== one.old || one.lost.length || faultsOf(data, one).some(fault => fault.lanes.includes(one.old)));
   const candidates = own.length ? own : all;
   const before = failure ? candidates.filter(one => one.from <= failure[0]) : [];
   const order = before.length ? (a, b) => b.from - a.from : (a, b) => lostCount(b.lost) - lostCount(a.lost) || (b.to - b.from) - (a.to - a.from);
   return [...before.length ? before : candidates].sort(order)[0];
 }
 
-// The last fault that was at work when the interruption began; one that struck that primary comes first.
-function faultOf(data, one) {
-  const start = Math.min(one.from, one.to) + 0.001;
-  const active = data.faults.filter(fault => fault.fate === 'struck' && fault.at <= start && start <= fault.at + fault.lasts + data.nodeTimeout + 0.002);
-  return active.findLast(fault => fault.lanes.includes(one.old)) || active.at(-1);
+// These faults slow or mislead a node, or cut off its clients. They stop a primary less often than the others.
+const MILD_FAULTS = ['reset', 'slow_link', 'half_open', 'link_kill', 'loss', 'bandwidth', 'corrupt', 'clients_cut', 'clock_offset', 'clock_step', 'clock_drift'];
+// These end a process at a later disk operation, or after its handover.
+const DELAYED_ENDS = ['kill', 'power_loss', 'torn_writes', 'reordered_writes', 'stop'];
+const INSTANT_S = 0.002;
+
+// How directly a fault that was at work at `start` explains the interruption; 0 is most directly.
+function remotenessOf(data, one, fault, start) {
+  const spanAt = (lane, track, at) => data.spans.find(span => span[0] === lane && span[1] === track && span[2] <= at && at < span[3]) || [];
+  const began = (track, values) => {
+    const [, , from, , value] = spanAt(one.old, track, fault.at + INSTANT_S / 2);
+    return values.includes(value) && Math.abs(from - fault.at) < 1e-5 && !values.includes(spanAt(one.old, track, fault.at - 1e-5)[4]);
+  };
+  if (MILD_FAULTS.includes(fault.kind)) return fault.lanes.includes(one.old) ? 6 : 7;
+  const isOver = fault.lasts > 0 && fault.at + fault.lasts + INSTANT_S < start;
+  const strikesShard = fault.lanes.some(lane => spanAt(lane, 1, fault.at - 1e-5)[5] === one.shard);
+  if (fault.lanes.includes(one.old)) {
+    const isGone = ['down', 'paused'].includes(spanAt(one.old, 0, start)[4]);
+    if (isGone && !isOver && began(0, ['down', 'paused'])) return 0;
+    if (DELAYED_ENDS.includes(fault.kind) && (isGone || fault.kind === 'stop')) return 1;
+    if (!isOver && began(3, ['none'])) return 2;
+  }
+  if (isOver) return 5;
+  return fault.lanes.includes(one.old) || strikesShard ? 3 : 4;
 }
+
+// The faults that explain the interruption most directly, the earliest first. The run does not show which of several was the cause.
+function faultsOf(data, one) {
+  const start = Math.min(one.from, one.to) + INSTANT_S / 2;
+  const active = data.faults.filter(fault => fault.fate === 'struck' && fault.at <= start && start <= fault.at + fault.lasts + data.nodeTimeout + INSTANT_S);
+  const remoteness = active.map(fault => remotenessOf(data, one, fault, start));
+  return active.filter((_, i) => remoteness[i] === Math.min(...remoteness)).sort((a, b) => a.at - b.at);
+}
+
+// People count shards from 1, as the status does.
+const shardName = shard => `shard ${shard + 1}`;
 
 const FAULT_VERBS = {
   kill: 'was killed', crash: 'crashed', host_dead: 'fell silent with its host', zone: 'failed with its zone', pause: 'stood still',
@@ -59,7 +89,8 @@ const FAULT_VERBS = {
 
 class Cause {
   constructor(data, one, all) {
-    Object.assign(this, { data, one, all, fault: faultOf(data, one), old: data.lanes[one.old] });
+    const [fault, ...rivals] = faultsOf(data, one);
+    Object.assign(this, { data, one, all, fault, rivals, old: data.lanes[one.old] });
     this.began = this.fault ? this.fault.at : Math.min(one.from, one.to);
     this.arrows = data.arrows.filter(arrow => arrow[3] >= this.began - 0.001 && arrow[3] <= one.to);
     this.replaced = one.next !== null && one.next !== one.old;
@@ -85,7 +116,7 @@ class Cause {
   }
 
   whatFailed() {
-    const { one, fault } = this, who = `${this.old}, the primary${this.data.zones.length ? ' of shard ' + one.shard : ''},`;
+    const { one, fault } = this, who = `${this.old}, the primary${this.data.zones.length ? ' of ' + shardName(one.shard) : ''},`;
     const at = `At ${Cause.time(this.began)}`;
     if (!fault) return `${at} ${who} ${this.manual ? 'handed over' : 'stopped taking writes'}; no fault of the plan was at work.`;
     if (!fault.lanes.includes(one.old)) {
@@ -93,6 +124,11 @@ class Cause {
     }
     const ranOn = one.from - fault.at > 0.05 ? ` It took writes for another ${Cause.time(one.from - fault.at)}.` : '';
     return `${at} ${who} ${FAULT_VERBS[fault.kind] || 'was struck by the fault ' + fault.kind}.${ranOn}`;
+  }
+
+  otherFaults() {
+    const text = fault => `${fault.kind}${fault.lanes.length ? ' on ' + this.names(fault.lanes) : ''} since ${Cause.time(fault.at)}`;
+    return this.rivals.length ? `Also at work: ${this.rivals.map(text).join('; ')}. The run does not show which of these faults, or whether all, stopped the writes.` : '';
   }
 
   replicas() {
@@ -140,7 +176,7 @@ class Cause {
       (this.replaced ? `${this.data.lanes[this.one.next]} took over without them.` : 'it came back without them.');
   }
 
-  sentences() { return [this.whatFailed(), this.whoTookOver(), this.outage(), this.loss()].filter(text => text); }
+  sentences() { return [this.whatFailed(), this.otherFaults(), this.whoTookOver(), this.outage(), this.loss()].filter(text => text); }
 
   // From before the fault until the clients have recovered.
   window() {

@@ -1,7 +1,7 @@
 // The page of one run, or of an incident (data.telling). Data comes from #data, as scenarios/testbed/trace/page/run_page.cc writes it; text goes in as
 // text only.
 // What is shown is one object, `view`, kept in the fragment; every change of it ends in draw().
-/* global d3, Cause, interruptionsOf, lostCount, mainInterruption, servedSpans */
+/* global d3, Cause, interruptionsOf, lostCount, mainInterruption, servedSpans, shardName */
 'use strict';
 window.addEventListener('error', event => { document.body.dataset.error = event.message; });
 
@@ -9,7 +9,7 @@ const data = JSON.parse(document.getElementById('data').textContent);
 const SPAN = { lane: 0, track: 1, from: 2, to: 3, value: 4, shard: 5, epoch: 6, words: 7 };
 const isIncident = data.telling !== undefined;
 const laneLabels = data.lanes.map((name, lane) => data.zones && data.zones[lane] ? `${name}, zone ${data.zones[lane]}` : name);
-const GUTTER = Math.min(300, Math.max(128, 24 + 7 * d3.max(laneLabels, name => name.length) || 0));
+const NARROW_MAX = 600, CHARACTER = 7;
 const RIGHT = 20, STRIP = 15, FAULT_ROW = 13, FAULT_ROWS = 5, LATENCY_PLOT = 64;
 const LOST_COLOUR = '#7b1fa2';
 const ARROWS_MAX = 4000, ENTRIES_MAX = 400;
@@ -91,9 +91,9 @@ const firstShard = data.lanes.map((_, lane) => {
 const hasEpochs = data.spans.some(span => span[1] === 1 && span[6] > 0);
 // Logs do not tell the epochs before the first election.
 const epochText = span => isIncident && span[SPAN.epoch] === 0 ? '' : 'e' + span[SPAN.epoch];
-const OUTAGE_WORDS = { outage: 'no primary', unknown: 'not known from these logs', served: 'served again' };
+const OUTAGE_WORDS = { outage: 'not served', unknown: 'not known from these logs', served: 'served again' };
 const roleText = ([, , , , value, shard, epoch]) => isIncident ? value + (epoch ? `, epoch ${epoch}` : '') :
-  !hasEpochs ? value : `${value}${shard >= 0 ? ' of shard ' + shard : ''}, epoch ${epoch}`;
+  !hasEpochs ? value : `${value}${shard >= 0 ? ' of ' + shardName(shard) : ''}, epoch ${epoch}`;
 const shows = kind => !view.hidden.has(kind);
 const showsLane = lane => view.nodes.has(lane);
 
@@ -127,7 +127,7 @@ const lanesOf = entry => entry.lane === null ? [] : [].concat(entry.lane, entry.
 // ---- the picture ----
 const shardColour = shard => shard < 0 ? '#8a949f' : SHARD_COLOURS[shard % SHARD_COLOURS.length];
 const pale = colour => d3.interpolateRgb(colour, '#fff')(0.62);
-let width, x, zoomer, laneHeight, tops, chart, axisSvg, layers, faultRows, latencyY;
+let width, gutter, x, zoomer, laneHeight, tops, chart, axisSvg, layers, faultRows, latencyY;
 
 function stackFaults() {
   const ends = [];
@@ -142,8 +142,15 @@ function stackFaults() {
   return ends.length;
 }
 
+// Shortens a label to the gutter. Its middle is cut, because the names of nodes differ at their ends.
+function fitted(label) {
+  const room = Math.floor((gutter - 16) / CHARACTER);
+  return label.length <= room ? label : label.slice(0, 5) + '\u2026' + label.slice(6 - room);
+}
+
 function lay() {
-  width = Math.max(480, document.documentElement.clientWidth);
+  width = Math.max(280, document.documentElement.clientWidth);
+  gutter = Math.min(width > NARROW_MAX ? 300 : 128, Math.max(128, 24 + CHARACTER * d3.max(laneLabels, name => name.length) || 0));
   const shown = data.lanes.map((_, i) => i).filter(showsLane);
   if (view.byShard) shown.sort((a, b) => (firstShard[a] === firstShard[b] ? 0 : firstShard[a] - firstShard[b]) || a - b);
   laneHeight = shown.length <= 8 ? 46 : shown.length <= 14 ? 38 : 30;
@@ -154,14 +161,14 @@ function lay() {
   const lanesAt = faultsAt + (rows && shows('fault') ? rows * FAULT_ROW + 8 : 0);
   tops = new Map(shown.map((lane, row) => [lane, lanesAt + row * laneHeight]));
   const height = lanesAt + shown.length * laneHeight + 6;
-  x = d3.scaleLinear().domain(view.zoom).range([GUTTER, width - RIGHT]);
+  x = d3.scaleLinear().domain(view.zoom).range([gutter, width - RIGHT]);
 
   d3.select('#axis').selectAll('svg').remove();
   axisSvg = d3.select('#axis').append('svg').attr('width', width).attr('height', 24).append('g').attr('class', 'axis').attr('transform', 'translate(0,23)');
   d3.select('#chart').selectAll('svg').remove();
   chart = d3.select('#chart').append('svg').attr('width', width).attr('height', height);
   const defs = chart.append('defs');
-  defs.append('clipPath').attr('id', 'plot').append('rect').attr('x', GUTTER).attr('y', 0).attr('width', width - GUTTER - RIGHT + 1).attr('height', height);
+  defs.append('clipPath').attr('id', 'plot').append('rect').attr('x', gutter).attr('y', 0).attr('width', width - gutter - RIGHT + 1).attr('height', height);
   hatch(defs, 'down', '#fff', '#aab2bb'); hatch(defs, 'paused', '#fdf3d7', '#e0b64a'); hatch(defs, 'unknown', '#fff', '#eeb4b4');
   for (const kind of KINDS) {
     defs.append('marker').attr('id', 'head-' + kind.id).attr('viewBox', '0 -4 8 8').attr('refX', 8).attr('markerWidth', 7).attr('markerHeight', 7)
@@ -176,15 +183,16 @@ function lay() {
   const lanes = chart.append('g').attr('class', 'lanes').selectAll('g').data(shown).enter().append('g').attr('class', 'lane')
     .attr('data-node', lane => data.lanes[lane]).attr('transform', lane => `translate(0,${tops.get(lane)})`);
   lanes.append('rect').attr('class', 'back').attr('width', width).attr('height', laneHeight);
-  lanes.append('text').attr('class', 'name').attr('x', 14).attr('y', laneHeight / 2 + 4).text(lane => laneLabels[lane]);
+  lanes.append('text').attr('class', 'name').attr('x', 14).attr('y', laneHeight / 2 + 4).text(lane => fitted(laneLabels[lane]))
+    .filter(lane => fitted(laneLabels[lane]) !== laneLabels[lane]).append('title').text(lane => laneLabels[lane]);
 
   const plot = chart.append('g').attr('clip-path', 'url(#plot)');
   layers = {};
   for (const name of ['grid', 'bands', 'strips', 'outages', 'latency', 'faults', 'spans', 'epochs', 'dead', 'reach', 'lost', 'logs', 'arrows', 'checks']) layers[name] = plot.append('g').attr('class', name);
   layers.faultsAt = faultsAt; layers.height = height;
-  zoomer = d3.zoom().scaleExtent([1, Math.max(1, data.end / 1e-4)]).translateExtent([[GUTTER, 0], [width - RIGHT, 0]])
-    .extent([[GUTTER, 0], [width - RIGHT, height]]).on('zoom', () => {
-      const whole = d3.scaleLinear().domain([0, data.end]).range([GUTTER, width - RIGHT]);
+  zoomer = d3.zoom().scaleExtent([1, Math.max(1, data.end / 1e-4)]).translateExtent([[gutter, 0], [width - RIGHT, 0]])
+    .extent([[gutter, 0], [width - RIGHT, height]]).on('zoom', () => {
+      const whole = d3.scaleLinear().domain([0, data.end]).range([gutter, width - RIGHT]);
       view.zoom = d3.event.transform.rescaleX(whole).domain();
       if (d3.event.sourceEvent) later(drawWindow);
     });
@@ -200,8 +208,8 @@ function layLatency(labels, top) {
   labels.append('text').attr('class', 'note').attr('x', 14).attr('y', top + LATENCY_PLOT / 2).text("clients'");
   labels.append('text').attr('class', 'note').attr('x', 14).attr('y', top + LATENCY_PLOT / 2 + 13).text('latency');
   for (let us = most; us >= 1e3; us /= most > 1e6 ? 100 : 10) {
-    labels.append('text').attr('class', 'note').attr('text-anchor', 'end').attr('x', GUTTER - 6).attr('y', latencyY(us) + 4).text(latencyText(us));
-    labels.append('line').attr('x1', GUTTER).attr('x2', width - RIGHT).attr('y1', latencyY(us)).attr('y2', latencyY(us)).attr('stroke', '#e9edf1');
+    labels.append('text').attr('class', 'note').attr('text-anchor', 'end').attr('x', gutter - 6).attr('y', latencyY(us) + 4).text(latencyText(us));
+    labels.append('line').attr('x1', gutter).attr('x2', width - RIGHT).attr('y1', latencyY(us)).attr('y2', latencyY(us)).attr('stroke', '#e9edf1');
   }
 }
 
@@ -214,8 +222,8 @@ function hatch(defs, id, paper, ink) {
 // The zoom behaviour keeps a transform of its own.
 function syncZoomer() {
   const k = data.end / (view.zoom[1] - view.zoom[0]);
-  const inner = width - RIGHT - GUTTER;
-  const tx = GUTTER - k * (GUTTER + view.zoom[0] / data.end * inner);
+  const inner = width - RIGHT - gutter;
+  const tx = gutter - k * (gutter + view.zoom[0] / data.end * inner);
   chart.call(zoomer.transform, d3.zoomIdentity.translate(tx, 0).scale(k));
 }
 
@@ -246,14 +254,14 @@ function put(layer, tag, items, attributes) {
 }
 
 const overlaps = (from, to) => to >= view.zoom[0] && from <= view.zoom[1];
-const boxX = from => Math.max(x(from), GUTTER - 2);
+const boxX = from => Math.max(x(from), gutter - 2);
 const boxWidth = (from, to, least) => Math.max(Math.min(x(to), width) - boxX(from), least);
 
 function drawWindow() {
   x.domain(view.zoom);
   const span = view.zoom[1] - view.zoom[0];
   const digits = Math.max(0, Math.min(6, Math.ceil(-Math.log10(span / 20))));
-  const ticks = Math.max(4, Math.floor((width - GUTTER) / 110));
+  const ticks = Math.max(2, Math.floor((width - gutter) / 110));
   axisSvg.call(d3.axisTop(x).ticks(ticks).tickFormat(t => seconds(t, digits)));
   put('grid', 'line', x.ticks(ticks), { x1: x, x2: x, y1: 0, y2: layers.height });
   drawStrips(); drawOutages(); drawLatency(); drawLost(); drawFaults(); drawLanes(); drawLogs(); drawArrows(); drawChecks();
@@ -262,7 +270,7 @@ function drawWindow() {
 }
 
 // A cell is some bins, so that there are never more cells than pixels worth looking at.
-const binsOfCell = () => Math.max(1, Math.ceil((view.zoom[1] - view.zoom[0]) / data.bin / ((width - GUTTER) / 4)));
+const binsOfCell = () => Math.max(1, Math.ceil((view.zoom[1] - view.zoom[0]) / data.bin / ((width - gutter) / 4)));
 
 function drawStrips() {
   const group = binsOfCell();
@@ -357,11 +365,11 @@ function drawLanes() {
   const wide = roles.filter(span => boxWidth(span[SPAN.from], span[SPAN.to], 0) > 26);
   put('epochs', 'text', wide, { class: span => 'epoch' + (span[SPAN.value] === 'primary' ? '' : ' pale'), x: span => boxX(span[SPAN.from]) + 5,
     y: span => tops.get(span[SPAN.lane]) + top + high / 2 + 4 })
-    .text(span => isIncident ? (boxWidth(span[SPAN.from], span[SPAN.to], 0) > 55 ? span[SPAN.value] : '') : !hasEpochs ? span[SPAN.value] : [boxWidth(span[SPAN.from], span[SPAN.to], 0) > 90 && span[SPAN.shard] >= 0 ? `shard ${span[SPAN.shard]}` : '', epochText(span)]
+    .text(span => isIncident ? (boxWidth(span[SPAN.from], span[SPAN.to], 0) > 55 ? span[SPAN.value] : '') : !hasEpochs ? span[SPAN.value] : [boxWidth(span[SPAN.from], span[SPAN.to], 0) > 90 && span[SPAN.shard] >= 0 ? shardName(span[SPAN.shard]) : '', epochText(span)]
       .filter(part => part !== '').join(' \u00b7 '));
   const outages = dead.filter(span => span[SPAN.value] === 'outage' && boxWidth(span[SPAN.from], span[SPAN.to], 0) > 44);
   put('dead', 'text', outages, { class: 'epoch', x: span => boxX(span[SPAN.from]) + 5, y: span => tops.get(span[SPAN.lane]) + top + high / 2 + 4 })
-    .raise().text(span => `${(span[SPAN.to] - span[SPAN.from]).toFixed(1)} s`);
+    .raise().text(span => span[SPAN.to] >= data.end ? 'to the end' : `${(span[SPAN.to] - span[SPAN.from]).toFixed(1)} s`);
   const reach = shows('reach') ? visible.filter(span => span[SPAN.track] === 3 && span[SPAN.value] !== 'all') : [];
   const reachColour = { none: '#c62828', some: '#e0a100', slow: '#b9a97a' };
   tipOf(put('reach', 'rect', reach, { x: span => boxX(span[SPAN.from]), y: span => tops.get(span[SPAN.lane]) + laneHeight - 9, height: 5, class: span => span[SPAN.value],

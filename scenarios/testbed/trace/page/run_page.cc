@@ -88,7 +88,8 @@ std::string BoundText(const Scenario& scenario, const RunResult& result, Duratio
                      key("ending.answered_within", ending.answered_within_ns));
 }
 
-JsonText ChecksText(const Scenario& scenario, const RunResult& result) {
+JsonText ChecksText(const Scenario& scenario, const RunResult& result,
+                    std::span<const CheckedBound> bounds) {
   std::vector<JsonText> asked;
   for (const CheckRow& row : kChecks) {
     if (!scenario.Checks(std::string(row.name))) continue;
@@ -98,6 +99,13 @@ JsonText ChecksText(const Scenario& scenario, const RunResult& result) {
                                 {"examined", tally.examined},
                                 {"failures", tally.failures},
                                 {"message", tally.message}}));
+  }
+  for (const CheckedBound& bound : bounds) {
+    asked.push_back(JsonObject({{"name", bound.name},
+                                {"doc", bound.doc},
+                                {"examined", 1},
+                                {"failures", bound.excess.empty() ? 0 : 1},
+                                {"message", bound.excess}}));
   }
   return JsonArray(asked);
 }
@@ -129,7 +137,7 @@ std::string PageData(JsonMembers head, const Timeline& timeline, const JsonText&
 }
 
 std::string RunData(const Timeline& timeline, const Scenario& scenario, const RunResult& result,
-                    std::string_view command) {
+                    std::string_view command, std::span<const CheckedBound> bounds) {
   const Duration node_timeout =
       scenario.cluster.enabled() ? Draw(scenario, result.seed).node_timeout : Duration{};
   return PageData({{"story", scenario.name},
@@ -146,7 +154,7 @@ std::string RunData(const Timeline& timeline, const Scenario& scenario, const Ru
                    {"figures", result.outages_measured > 0 ? FiguresText(result) : ""},
                    {"begun", JsonFixed(result.begun_s, 3)},
                    {"zones", JsonArray(result.zones)}},
-                  timeline, ChecksText(scenario, result));
+                  timeline, ChecksText(scenario, result, bounds));
 }
 
 std::string PageOf(std::string_view data) {
@@ -162,8 +170,8 @@ std::string PageOf(std::string_view data) {
 }
 
 std::string RunPage(const Timeline& timeline, const Scenario& scenario, const RunResult& result,
-                    std::string_view command) {
-  return PageOf(RunData(timeline, scenario, result, command));
+                    std::string_view command, std::span<const CheckedBound> bounds) {
+  return PageOf(RunData(timeline, scenario, result, command, bounds));
 }
 
 }  // namespace norn::scenarios

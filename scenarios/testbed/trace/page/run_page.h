@@ -1,6 +1,7 @@
 #pragma once
 // The page of one run, whole: the timeline, the verdict and the drawing in one HTML text.
 
+#include <span>
 #include <string>
 #include <string_view>
 
@@ -8,6 +9,7 @@
 #include "scenarios/testbed/run/runner.h"
 #include "scenarios/testbed/spec/scenario.h"
 #include "scenarios/testbed/trace/page/json_text.h"
+#include "scenarios/testbed/trace/page/write_page.h"
 
 namespace norn::scenarios {
 
@@ -16,11 +18,11 @@ bool HasPages();
 
 // `command`: what plays the run again. Requires: HasPages(), the timeline has its end.
 std::string RunPage(const Timeline& timeline, const Scenario& scenario, const RunResult& result,
-                    std::string_view command);
+                    std::string_view command, std::span<const CheckedBound> bounds = {});
 
 // The data of it alone, as JSON.
 std::string RunData(const Timeline& timeline, const Scenario& scenario, const RunResult& result,
-                    std::string_view command);
+                    std::string_view command, std::span<const CheckedBound> bounds = {});
 
 // ---- for pages of what is no run ----
 

@@ -35,19 +35,19 @@ std::string FileNameOf(std::string text) {
 
 std::string WritePage(const Scenario& scenario, const std::string& folder,
                       const std::string& command, uint64_t seed, std::optional<uint64_t> hash,
-                      const std::function<void(RunResult&)>& apply_bounds) {
+                      const std::function<std::vector<CheckedBound>(RunResult&)>& apply_bounds) {
   Timeline timeline;
   RunOptions options;
   options.seed = seed;
   options.timeline = &timeline;
   RunResult result = RunScenario(scenario, ServersOfAllReleases(), options);
-  if (apply_bounds) apply_bounds(result);
+  const auto bounds = apply_bounds ? apply_bounds(result) : std::vector<CheckedBound>();
   CHECK(!hash || result.hash == *hash);  // who is watched does the same
   const std::string name = fmt::format("{}-{}.html", FileNameOf(scenario.name), seed);
   const std::string path = (std::filesystem::path(folder) / name).string();
   std::error_code ignored;
   std::filesystem::create_directories(folder, ignored);
-  if (!WriteText(path, RunPage(timeline, scenario, result, command))) {
+  if (!WriteText(path, RunPage(timeline, scenario, result, command, bounds))) {
     fmt::print(stderr, "norn-sim: {}: cannot be written\n", path);
     return "";
   }
