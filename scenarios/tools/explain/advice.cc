@@ -109,7 +109,7 @@ std::map<size_t, Incident::Listing> ListingOf(const Failover& failover) {
 bool IsWitness(const Incident& incident, size_t node) {
   const Event* const last = incident.LastUntil(Failover::kNever, [node](const Event& event) {
     return event.node == node &&
-           (event.is_victory() || event.Is({Kind::kIsWitness, Kind::kFollows}));
+           (event.is_victory() || event.Is({Kind::kIsWitness, Kind::kHasNoSlots, Kind::kFollows}));
   });
   return last != nullptr && last->kind == Kind::kIsWitness;
 }
@@ -129,7 +129,7 @@ bool RestartsSafely(const Incident& incident, size_t node) {
 // A recording has no lines.
 bool HasNornEvents(const Incident& incident) {
   return std::ranges::any_of(incident.events, [](const Event& event) {
-    return event.Is({Kind::kBeginsTerm, Kind::kIsWitness}) ||
+    return event.Is({Kind::kBeginsTerm, Kind::kIsWitness, Kind::kHasNoSlots}) ||
            (event.kind == Kind::kStarted && (event.line.empty() || event.Says("norn is")));
   });
 }

@@ -162,7 +162,9 @@ class Investigation {
     for (size_t node = 0; node < incident_.nodes.size() && asks_why; ++node) {
       if (node != failover_.primary && node != attempt.candidate &&
           roles_.RoleOf(node, attempt.asked_ns) == Role::kPrimary)
-        answers.try_emplace(node, " logged no answer");
+        answers.try_emplace(node, roles_.FirstLineOf(node) <= attempt.asked_ns
+                                      ? " logged no answer"
+                                      : " left no log of that time");
     }
     std::map<std::string, std::vector<size_t>, std::greater<>> voters;  // by answer
     for (const auto& [node, answer] : answers) voters[answer].push_back(node);

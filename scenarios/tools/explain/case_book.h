@@ -45,7 +45,7 @@ struct FailoverCase : Failover {
   bool by_time = false;            // only their times link the primary and the candidates
   bool unreachable = false;        // the replica that a user asked could not reach its primary
   bool took_down = false;          // the cluster was down for a node because of it
-  bool of_replica = false;         // the node that failed was known to be a replica
+  bool of_replica = false;         // the node that failed was known to have no slots
   std::set<size_t> accusers = {};  // the nodes that logged the verdict in their present life
 
   bool is_over() const { return winner != kNoNode; }

@@ -246,12 +246,15 @@ Found ConnectionRefused(const Scene& s) {
            (event.node == s.one.winner || std::ranges::count(s.one.unsure, event.node) == 0);
   });
   if (line == nullptr || s.one.manual || EndsOrPauses(s).holds) return {};
-  const bool has_log = s.one.primary != kNoNode && s.HasLog(s.one.primary) && !s.one.guessed;
+  std::string_view log = "Its log may say why.";
+  if (s.one.primary != kNoNode && s.HasLog(s.one.primary) && !s.one.guessed) {
+    log = s.incident.HasLogAt(s.one.primary, s.one.from_ns())
+              ? "Its log shows no shutdown and no crash: look for a kill, such as the OOM killer's "
+                "(dmesg) or a container's."
+              : "Why is not known: the log of that process is missing.";
+  }
   return {line, fmt::format("The process of {} had most likely ended (\"connection refused\"). {}",
-                            OldPrimaryText(s.incident, s.one, "the primary"),
-                            has_log ? "Its log shows no shutdown and no crash: look for a kill, "
-                                      "such as the OOM killer's (dmesg) or a container's."
-                                    : "Its log may say why.")};
+                            OldPrimaryText(s.incident, s.one, "the primary"), log)};
 }
 
 // Its own log goes on, and misses the others.

@@ -47,6 +47,15 @@ std::vector<std::string> AnswersOf(const Incident& incident, const RoleBook& rol
 
 // ---- no_election.cc ----
 
+// A time in which no node with a log served: each had ended, stood still, was starting, or had the cluster down.
+struct ClusterOutage {
+  int64_t from_ns = 0;  // it may have begun then: the time of a kill is in no log
+  int64_t proved_ns = Failover::kNever;
+  int64_t to_ns = Failover::kNever;
+  bool all_gone = false;  // no node refused commands: all had ended or stood still
+};
+std::vector<ClusterOutage> FindClusterOutages(const Incident& incident, const RoleBook& roles);
+
 // Adds the trouble that no election shows: restarts that were faster than the others, replicas without a copy, suspicions, a cluster
 // that is down, and what a pasted CLUSTER NODES shows. Requires: the episodes of failovers and Sentinels are there.
 void AddTroubles(const Incident& incident, const RoleBook& roles, Episodes& episodes);

@@ -35,6 +35,9 @@ enum class Claim : uint8_t {
   kMayHaveMoved,  // of a replica: it may have had another primary by then
   // How much of the outage is proved.
   kMayHaveServed,  // until that time, unless the beginning of the outage is known
+  // What else dates its beginning.
+  kTimedByNode,  // a norn node logs the outage as the status has it
+  kLastHeard,    // the primary's last message before its silence
   // With what data the winner took over. The first of these that has evidence holds.
   kNoData,
   kAllData,

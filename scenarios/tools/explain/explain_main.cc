@@ -312,7 +312,10 @@ int ExplainCommand::Run() const {
   if (options.to_ns >= incident.end_ns) incident.findings = LastFindings(paths_);
   const Telling telling(incident, options);
   fmt::print("{}", json_ ? telling.Json() : telling.Text());
-  if (!report_.empty() && WriteReport(report_, incident, telling.Text()) != kDone) return kUsage;
+  options.width = SIZE_MAX;  // a browser folds the lines
+  if (!report_.empty() &&
+      WriteReport(report_, incident, Telling(incident, options).Text()) != kDone)
+    return kUsage;
   if (!unread.empty() || !readable) return kUsage;
   Episode::State state = telling.state();
   if (telling.loss() == WriteLoss::kNotKnown) state = std::min(state, Episode::State::kNotKnown);

@@ -131,8 +131,9 @@ class CaseSorter {
     }
     if (open == nullptr) {
       open = &book_.Open(event.about, event.at_ns);
-      open->of_replica =
-          book_.IsReplaced(event.about) || !roles_.MayOwnSlots(event.about, event.at_ns);
+      open->of_replica = book_.IsReplaced(event.about) ||
+                         !roles_.MayOwnSlots(event.about, event.at_ns) ||
+                         event.of == Incident::kHadNoSlots;
     }
     open->declared_ns = std::min(open->declared_ns, event.at_ns);
     open->last_ns = event.at_ns;

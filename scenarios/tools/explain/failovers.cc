@@ -71,6 +71,35 @@ void Conclude(const Failover& sorted, FailoverCase& one) {
   one.doubted_ns = std::max(one.doubted_ns, doubt_ns);
 }
 
+// Sets `begin` and `account`. Requires: all else is concluded.
+void ConcludeBegin(FailoverCase& one) {
+  using net::status::OutageSigns;
+  using Basis = net::status::OutageBegin::Basis;
+  OutageSigns signs{.failed_ns = one.begin_known ? one.lost_ns : OutageSigns::kNone,
+                    .missed_ns = one.outage_ns()};
+  const bool is_doubted = one.outage_ns() != one.from_ns();
+  // The node that timed the outage may be the only one that missed the primary.
+  const bool may_have_served =
+      is_doubted && std::ranges::count(one.evidence, Claim::kMayHaveServed, &Evidence::claim) > 0;
+  for (const Evidence& found : one.evidence) {
+    if (found.claim == Claim::kLastHeard && !is_doubted && one.account == nullptr)
+      signs.heard_ns = found.at_ns;
+    if (found.claim != Claim::kTimedByNode) continue;
+    one.account = found.line;
+    if (may_have_served) continue;
+    if (found.line->Says(CountedFrom(Basis::kLastHeard))) {
+      signs.heard_ns = found.at_ns;
+      // The closed connection of a primary that had fallen silent before is not the failure.
+      if (found.line->Says("process ended")) signs.missed_ns = found.at_ns;
+    } else if (found.line->Says(CountedFrom(Basis::kFailure))) {
+      signs.failed_ns = std::min(signs.failed_ns, found.at_ns);
+    } else {
+      signs.missed_ns = std::min(signs.missed_ns, found.at_ns);
+    }
+  }
+  one.begin = BeginOfOutage(signs);
+}
+
 // Asks the questions about one case in their order.
 class Inquiry {
  public:
@@ -90,8 +119,9 @@ class Inquiry {
     if (one_.outcome == Outcome::kReturned) AskOnce({Claim::kNeverReplaced});
     for (const size_t replica : sorted_.replicas)
       Add(Claim::kMayHaveMoved, {book_, one_, nullptr, replica});
-    if (!one_.manual) AskOnce({Claim::kMayHaveServed});
+    if (!one_.manual) AskOnce({Claim::kMayHaveServed, Claim::kTimedByNode, Claim::kLastHeard});
     AskOfDataAndCauses();
+    ConcludeBegin(one_);
   }
 
   void AskOfDataAndCauses() {

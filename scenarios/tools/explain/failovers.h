@@ -10,6 +10,7 @@
 #include <string_view>
 #include <vector>
 
+#include "net/status/model/outage.h"
 #include "scenarios/tools/explain/evidence.h"
 #include "scenarios/tools/explain/incident.h"
 #include "scenarios/tools/explain/role_book.h"
@@ -68,6 +69,9 @@ struct Failover {
   std::optional<Evidence> data = {};  // with which the winner took over; nullopt: not known
   std::vector<Evidence> causes = {};
   std::vector<Evidence> evidence = {};  // all that the above is concluded from
+  // The beginning of the outage, by the definition that the status uses.
+  net::status::OutageBegin begin = {};
+  const Incident::Event* account = nullptr;  // the kTimesOutage that the status shows, if logged
 
   // Tells whether the lines show an outage. A takeover alone may have been a handover.
   bool has_outage() const { return !manual && failed; }
@@ -82,7 +86,7 @@ struct Failover {
     return std::ranges::count(attempts, node, &Attempt::candidate) > 0;
   }
   int64_t from_ns() const { return std::min(lost_ns, declared_ns); }
-  // Returns since when its slots had no primary, at the latest.
+  // Returns since when the lines of the failure prove that its slots had no primary. `begin` may be earlier.
   int64_t outage_ns() const { return std::max(from_ns(), doubted_ns); }
   // Returns until when lines tell of it. Without a winner that is the present.
   int64_t to_ns() const {

@@ -3,6 +3,7 @@
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
+#include "net/status/model/failover_history.h"
 #include "scenarios/tools/explain/few_lines_testing.h"
 
 namespace norn::scenarios {
@@ -73,8 +74,104 @@ TEST_F(FewLines, AVerdictSaysWhenThePrimaryWasLastHeard) {
       "Marking node " + Id('a') +
           " as failing (quorum reached). Last heard 2000 milliseconds ago.");
   Elect(25'500);
-  EXPECT_THAT(Told(), HasSubstr("c last heard from a at 10:00:23.000. If it stood still or was "
-                                "gone since, the outage lasted 2.5 s."));
+  EXPECT_THAT(Told(), HasSubstr("10:00:23.000  a failed, and b took over: its slots had no primary "
+                                "for 2.5 s, counted from its last message."));
+  EXPECT_THAT(Told(), HasSubstr("It took 2.0 s until the verdict"));
+}
+
+// Returns the line in which a node gives the status's account of the failover from a to b.
+std::string AccountOf(net::status::FailoverCause cause, int64_t duration_ms,
+                      net::status::OutageBegin::Basis basis) {
+  return net::status::FailoverLogLine({.duration_ms = duration_ms,
+                                       .cause = cause,
+                                       .epoch = 9,
+                                       .from = *cluster::NodeId::Parse(std::string(40, 'a')),
+                                       .to = *cluster::NodeId::Parse(std::string(40, 'b')),
+                                       .counted_from = basis});
+}
+
+TEST_F(FewLines, TheOutageIsThatOfTheStatus) {
+  using enum net::status::FailoverCause;
+  using enum net::status::OutageBegin::Basis;
+  Declare(25'000);
+  Elect(25'500);
+  EXPECT_THAT(Told(), HasSubstr("It took an unknown time until the verdict"));
+  Say('c', 'M', 25'500, AccountOf(kSilent, 2900, kLastHeard));
+  Say('b', 'M', 25'500, AccountOf(kSilent, 2600, kLastHeard));
+  EXPECT_THAT(Headline(), HasSubstr("no primary for 2.6 s, counted from its last message."));
+  // The primary's own log knows better.
+  Say('a', 'M', 30'000, "This node stood still for 6700 milliseconds: it was paused");
+  EXPECT_THAT(Headline(), HasSubstr("no primary for 2.2 s."));
+  EXPECT_THAT(Told(), HasSubstr("--status gives 2.6 s for this outage, from what b alone saw"));
+}
+
+TEST_F(FewLines, APrimaryThatWasKilledWhileItWasSilentWasDownSinceItsSilence) {
+  Lose(24'000);
+  Say('b', 'S', 24'100, "Error condition on socket for SYNC: Connection refused");
+  Declare(25'000);
+  Elect(25'500);
+  Say('b', 'M', 25'500,
+      AccountOf(net::status::FailoverCause::kProcessEnded, 9000,
+                net::status::OutageBegin::Basis::kLastHeard));
+  EXPECT_THAT(Headline(), HasSubstr("no primary for 9.0 s"));
+}
+
+TEST_F(FewLines, ATakeoverWithoutAVerdictHasTheCauseOfTheStatus) {
+  Elect(25'500);
+  Say('b', 'M', 25'500,
+      AccountOf(net::status::FailoverCause::kDiskStalled, 400,
+                net::status::OutageBegin::Basis::kFirstSign));
+  EXPECT_THAT(Headline(), HasSubstr("in 0.4 s, counted from the first sign: its disk stalled."));
+}
+
+TEST_F(FewLines, ALogThatBeginsAfterTheFailureDoesNotShowAKill) {
+  Lose(20'000);
+  Say('b', 'S', 20'100, "Error condition on socket for SYNC: Connection refused");
+  Declare(25'000);
+  Elect(25'500);
+  EXPECT_THAT(Told(), HasSubstr("look for a kill"));
+  logs_['a'].clear();
+  Say('a', 'M', 40'000, "Node configuration loaded, I'm " + Id('a'));
+  EXPECT_THAT(Told(), Not(HasSubstr("look for a kill")));
+  EXPECT_THAT(Told(), HasSubstr("The log of a begins only at 10:00:40.000."));
+}
+
+TEST_F(FewLines, APrimaryThatBecomesAWitnessWasAPrimaryBefore) {
+  Declare(25'000);
+  Elect(25'500);
+  Say('a', 'S', 30'000,
+      "Configuration change detected. Reconfiguring myself as a replica of " + Id('b'));
+  Say('a', 'M', 50'000, "This node is a witness: it only votes.");
+  Read("abc");
+  const RoleBook roles(incident_);
+  EXPECT_EQ(roles.RoleOf(0, incident_.begin_ns), RoleBook::Role::kPrimary);
+  EXPECT_EQ(roles.RoleOf(0, incident_.end_ns), RoleBook::Role::kWithoutData);
+}
+
+TEST_F(FewLines, ATimeInWhichAllNodesWereDownIsTold) {
+  for (const char node : {'a', 'b', 'c'}) {
+    const char role = node == 'b' ? 'S' : 'M';
+    Say(node, role, 1000, "Cluster state changed: ok");
+    Say(node, role, 10'000, "norn is now ready to exit, bye bye...");
+    Say(node, role, 20'000, "norn is starting: version=0.8.0");
+    // The replica does not miss its primary yet.
+    Say(node, role, node == 'b' ? 20'100 : 22'000, "Cluster state changed: ok");
+  }
+  EXPECT_THAT(Told(),
+              HasSubstr("No node of these logs served from 10:00:10.000 on, for about 12.0 s"));
+  EXPECT_THAT(Told("b"), Not(HasSubstr("No node of these logs served")));
+}
+
+TEST_F(FewLines, ASentinelThatIsGivenAnotherAddressNoLongerMissesTheOldOne) {
+  Say('s', 'X', 0, "+monitor master shop 192.0.2.9 6379 quorum 2");
+  Say('s', 'X', 1000, "+sdown master shop 192.0.2.9 6379");
+  Say('s', 'X', 2000, "-monitor master shop 192.0.2.9 6379");
+  Say('s', 'X', 2000, "+monitor master shop 192.0.2.1 6379 quorum 2");
+  EXPECT_THAT(Told("s"), testing::StartsWith("NOT KNOWN: shop: no line shows an answer"));
+  Say('s', 'X', 3000, "+slave slave 192.0.2.2:6379 192.0.2.2 6379 @ shop 192.0.2.1 6379");
+  EXPECT_THAT(Told("s"), testing::StartsWith("SERVED: shop: its primary is 192.0.2.1:6379"));
+  Say('s', 'X', 9000, "+sdown master shop 192.0.2.1 6379");
+  EXPECT_THAT(Told("s"), testing::StartsWith("DOWN: shop: 192.0.2.1:6379 did not answer"));
 }
 
 TEST_F(FewLines, ANodeThatStoodStillItselfDoesNotKnowHowLongThePrimaryWasSilent) {

@@ -3,6 +3,7 @@
 #include <fmt/format.h>
 
 #include <algorithm>
+#include <cstdlib>
 
 #include "scenarios/tools/explain/advice.h"
 #include "scenarios/tools/explain/episodes.h"
@@ -12,6 +13,8 @@
 namespace norn::scenarios {
 namespace inference {
 namespace {
+
+using Basis = net::status::OutageBegin::Basis;
 
 class Headlines {
  public:
@@ -101,7 +104,8 @@ class Headlines {
     const bool gone = one_.failed || one_.requested ||
                       std::ranges::count(one_.causes, Claim::kWhyGone, &Evidence::claim) > 0;
     if (one_.outcome == Outcome::kNobody && gone)
-      return set(State::kDown, "no primary since " + Clock(one_.from_ns()));
+      return set(State::kDown,
+                 "no primary since " + Clock(std::min(one_.from_ns(), one_.begin.at_ns)));
     if (one_.seen_again_ns == kNever)
       set(State::kNotKnown, "these logs do not say whether there is a primary");
   }
@@ -110,7 +114,7 @@ class Headlines {
   std::vector<std::string> Remarks() const {
     std::vector<std::string> remarks;
     if (one_.has_outage() && one_.end_known && incident_.has_times) {
-      for (std::string text : {Parts(), Beginning()}) {
+      for (std::string text : {Parts(), Beginning(), StatusDiffers()}) {
         if (!text.empty()) remarks.push_back(std::move(text));
       }
     }
@@ -166,6 +170,13 @@ class Headlines {
     if (one_.manual)
       return fmt::format("{} took over{} at a user's request{}.", winner_, from,
                          timed ? ", in " + span : "");
+    if (one_.account != nullptr) {
+      return fmt::format("{} took over{} {}: {}.", winner_, from,
+                         timed ? "in " + SpanText(one_.served_ns - one_.begin.at_ns) + ", " +
+                                     std::string(CountedFrom(one_.begin.basis))
+                               : "by " + served_,
+                         one_.account->details);
+    }
     if (one_.requested) {
       return fmt::format("{} could not reach its primary, and took over{} at a user's request{}.",
                          winner_, from, timed ? " " + span + " later" : "");
@@ -178,9 +189,12 @@ class Headlines {
   }
 
   std::string Length(std::string_view lead) const {
-    const int64_t span_ns = one_.served_ns - one_.outage_ns();
+    const int64_t span_ns = one_.served_ns - one_.begin.at_ns;
     if (!incident_.has_times) return "";
-    if (one_.begin_known) return fmt::format("{} for {}", lead, SpanText(span_ns));
+    if (one_.begin.basis == Basis::kFailure)
+      return fmt::format("{} for {}", lead, SpanText(span_ns));
+    if (one_.begin.basis == Basis::kLastHeard)
+      return fmt::format("{} for {}, {}", lead, SpanText(span_ns), CountedFrom(Basis::kLastHeard));
     if (span_ns >= kClockNs) return fmt::format("{} for at least {}", lead, SpanText(span_ns));
     return fmt::format(" at {}; these logs do not prove how long the outage lasted", served_);
   }
@@ -230,56 +244,52 @@ class Headlines {
   std::string Parts() const {
     const auto won = std::ranges::find_if(
         one_.attempts, [](const Attempt& attempt) { return attempt.won && attempt.told; });
-    if (won == one_.attempts.end() || won->asked_ns < one_.declared_ns ||
-        one_.outage_ns() != one_.from_ns())
-      return "";
+    if (won == one_.attempts.end() || won->asked_ns < one_.declared_ns || is_doubted_) return "";
+    const int64_t wait_ns = one_.declared_ns - one_.begin.at_ns;
+    std::string verdict = SpanText(wait_ns) + " until the verdict, ";
+    if (one_.begin.basis == Basis::kFirstSign)
+      verdict = wait_ns < kClockNs ? "an unknown time until the verdict, " : "at least " + verdict;
     return fmt::format(
-        "It took {}{} until the request that won, and {} until the votes were there.",
-        one_.lost_ns < one_.declared_ns
-            ? SpanText(one_.declared_ns - one_.lost_ns) + " until the verdict, "
-            : "",
+        "It took {}{} until the request that won, and {} until the votes were there.", verdict,
         SpanText(won->asked_ns - one_.declared_ns), SpanText(one_.served_ns - won->asked_ns));
   }
 
   // Says what may have come before the time from which the outage is counted.
   std::string Beginning() const {
-    if (one_.outage_ns() != one_.from_ns()) {
+    if (is_doubted_) {
       return fmt::format(
           "The earlier signs do not prove that it was gone: it may have served until {}. "
           "If it did not, the outage lasted {}.",
-          Clock(one_.outage_ns()), SpanText(one_.served_ns - one_.from_ns()));
+          Clock(one_.begin.at_ns), SpanText(one_.served_ns - one_.from_ns()));
     }
+    if (one_.begin.basis == Basis::kLastHeard) {
+      return fmt::format(
+          "No line shows the moment of the failure. {} was last heard at {}, and may have "
+          "served until its next heartbeat was due.",
+          old_, Clock(one_.begin.at_ns));
+    }
+    const bool begins_with_loss =
+        std::ranges::any_of(incident_.At(one_.from_ns()), &Event::is_loss);
     // Redis and Valkey keep their connections open while they write a crash report.
-    if (one_.begin_known) {
-      return has_log_ ? ""
-                      : "This counts from the lost connection. If the primary crashed, it may have "
-                        "stopped "
-                        "answering a second or two earlier: its log would tell.";
+    if (one_.begin.basis == Basis::kFailure) {
+      return !begins_with_loss || one_.account != nullptr ||
+                     incident_.HasLogAt(one_.primary, one_.from_ns())
+                 ? ""
+                 : "This counts from the lost connection. If the primary crashed, it may have "
+                   "stopped answering a second or two earlier: its log would tell.";
     }
-    if (std::ranges::any_of(incident_.At(one_.from_ns()), &Event::is_loss)) return "";
-    const Event* last = nullptr;  // the verdict of the node that heard the primary last
-    const auto heard_ns = [](const Event& verdict) {
-      return verdict.at_ns - verdict.amount * 1'000'000;
-    };
-    for (const Event& event : incident_.Between(one_.from_ns(), one_.served_ns)) {
-      // A node does not count its own pause as the other's silence.
-      const auto paused = [&](const Event& own) {
-        return By(event.node, Kind::kStoodStill)(own) &&
-               own.resumed_ns() + kClockNs > heard_ns(event);
-      };
-      if (About(one_.primary, Kind::kDeclaresFailed)(event) && event.amount > 0 &&
-          (last == nullptr || heard_ns(event) > heard_ns(*last)) &&
-          incident_.LastUntil(event.at_ns, paused, event.at_ns - kIdleNs) == nullptr)
-        last = &event;
-    }
-    if (last == nullptr || heard_ns(*last) >= one_.from_ns()) {
-      return "The outage began before this first sign: a node that stands still or is cut off is "
-             "suspected only after cluster-node-timeout (15 s by default) without an answer.";
-    }
-    return fmt::format(
-        "{} last heard from {} at {}. If it stood still or was gone since, the outage lasted {}.",
-        NameOf(incident_, last->node), old_, Clock(heard_ns(*last)),
-        SpanText(one_.served_ns - heard_ns(*last)));
+    if (begins_with_loss) return "";
+    return "The outage began before this first sign: a node that stands still or is cut off is "
+           "suspected only after cluster-node-timeout (15 s by default) without an answer.";
+  }
+
+  // One node has fewer signs than the logs of all, so the status may count from another one.
+  std::string StatusDiffers() const {
+    if (one_.account == nullptr) return "";
+    const int64_t status_ns = one_.account->amount * 1'000'000;
+    if (std::abs(one_.served_ns - one_.begin.at_ns - status_ns) < kClockNs) return "";
+    return fmt::format("--status gives {} for this outage, from what {} alone saw of it.",
+                       SpanText(status_ns), NameOf(incident_, one_.account->node));
   }
 
   const Incident& incident_;
@@ -287,6 +297,9 @@ class Headlines {
   const bool named_ = one_.primary != kNoNode || !one_.address.empty();
   const bool guessed_ = named_ && one_.guessed;
   const bool has_log_ = one_.primary != kNoNode && !incident_.nodes[one_.primary].sources.empty();
+  // The outage is counted from a later time than that of its first sign.
+  const bool is_doubted_ = one_.begin.basis == Basis::kFirstSign &&
+                           one_.begin.at_ns > one_.from_ns();
   const std::string old_ = OldPrimaryText(incident_, one_, "its primary");
   const std::string winner_ = NameOf(incident_, one_.winner);
   const std::string served_ = one_.served_ns == kNever ? "" : Clock(one_.served_ns);

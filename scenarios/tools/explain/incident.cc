@@ -24,6 +24,11 @@ std::span<const Incident::Event> Incident::Between(int64_t from_ns, int64_t to_n
   return {first, std::ranges::upper_bound(first, events.end(), to_ns, {}, &Event::at_ns)};
 }
 
+bool Incident::HasLogAt(size_t node, int64_t at_ns) const {
+  if (node == kNoNode || nodes[node].sources.empty()) return false;
+  return !has_times || nodes[node].log_begin_ns <= at_ns + nodes[node].clock_ahead_ns;
+}
+
 bool Incident::LivesOn(size_t node, int64_t at_ns) const {
   return node != kNoNode && std::ranges::any_of(Since(at_ns + 1), [node](const Event& event) {
            return event.IsLineOf(node) && event.kind != Kind::kStarted;

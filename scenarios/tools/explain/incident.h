@@ -37,6 +37,12 @@ struct Incident {
   static constexpr int64_t kUnnamedPrimary = -1;
   // The amount of kCrashed and kStopped whose line has no time: it happened at `at_ns` or later.
   static constexpr int64_t kUndated = -1;
+  // The amount of kLastSign where no log covers that time, only a recording.
+  static constexpr int64_t kUnlogged = 1;
+  // The `of` of kLastSign and of an undated kCrashed at the end of a recording, which a process writes until its last second.
+  static constexpr int64_t kEndsRecording = 1;
+  // The `of` of a verdict about a node whose shard had no slots, as a recording shows.
+  static constexpr int64_t kHadNoSlots = 1;
   // The amount of kFollows where the node follows the new owner of its shard's slots, and where it moves to a primary without replicas.
   static constexpr int64_t kAfterSlots = 1;
   static constexpr int64_t kToOrphan = 2;
@@ -44,6 +50,8 @@ struct Incident {
   static constexpr std::string_view kLoadFailed = "it could not load the copy";
   // The details of kCrashed where the server exits during its start.
   static constexpr std::string_view kCannotStart = "it cannot start";
+  // The details of kCrashed where the server exits later, for the reason in its line.
+  static constexpr std::string_view kExits = "it exits";
   // Time zones differ by quarters of an hour.
   static constexpr int64_t kZoneStepNs = 900'000'000'000;
 
@@ -61,6 +69,8 @@ struct Incident {
     bool clock_known = false;    // by events that it shares with others
     bool only_warnings =
         false;  // its log has no line of a lower level, so elections may be missing
+    // The time of its log's first line, by its own clock. INT64_MAX: it has only a recording.
+    int64_t log_begin_ns = INT64_MIN;
   };
 
   // What a pasted CLUSTER NODES or nodes.conf says of a node, at a time that is not known.
@@ -149,6 +159,10 @@ struct Incident {
     kDiscards,     // amount: bytes; details: of what
     kReady,        // for clients; only outside a cluster
     kIsWitness,
+    kHasNoSlots,  // and follows no primary: a spare node or a proxy
+    // The node's account of a failover, as in the status (net/status/model/failover_history.h). about: the new primary; from: the old
+    // one; epoch; amount: the outage in ms; details: the cause
+    kTimesOutage,
     kMovesSlots,  // about: their new owner
     // Trouble of its machine.
     kOutOfMemory,  // details
@@ -236,6 +250,8 @@ struct Incident {
     const auto found = std::find_if(earlier.rbegin(), earlier.rend(), fits);
     return found == earlier.rend() ? nullptr : &*found;
   }
+  // Tells whether the node has a log that begins by that time. A recording shows neither a shutdown nor a crash.
+  bool HasLogAt(size_t node, int64_t at_ns) const;
   // Tells whether the node's own log goes on after that time.
   bool LivesOn(size_t node, int64_t at_ns) const;
   // Tells whether others miss a node after its last sign, or it starts again. Otherwise its log may only end where it was copied.

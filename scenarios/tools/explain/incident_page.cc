@@ -4,6 +4,7 @@
 
 #include <algorithm>
 #include <cstdint>
+#include <iterator>
 #include <map>
 #include <set>
 #include <utility>
@@ -25,6 +26,7 @@ using Event = Incident::Event;
 using Track = Timeline::Track;
 
 constexpr int64_t kSecondNs = 1'000'000'000;
+constexpr std::string_view kNoNodeServed = "no node of these logs served";
 
 class Drawing {
  public:
@@ -32,6 +34,7 @@ class Drawing {
       : incident_(incident), roles_(incident), failovers_(FindFailovers(incident)) {}
 
   Timeline Draw() {
+    AddClusterLane();
     AddOutages();
     AddLanes();
     AddLives();
@@ -44,7 +47,11 @@ class Drawing {
     }
     for (const Failover& failover : failovers_) AddVotes(failover);
     for (const Event& event : incident_.events) AddEvent(event);
-    timeline_.End(Since(incident_.end_ns) + 1);
+    // An outage that begins with the last line needs room to be seen.
+    const int64_t end_ns = Since(incident_.end_ns);
+    const bool ends_down =
+        !cluster_outages_.empty() && cluster_outages_.back().to_ns == Failover::kNever;
+    timeline_.End(end_ns + 1 + (ends_down ? end_ns / 10 : 0));
     return std::move(timeline_);
   }
 
@@ -63,9 +70,53 @@ class Drawing {
     changes_.push_back({Since(at_ns), lanes_[node], track, std::move(state)});
   }
 
+  // The states of a lane of outages, by the time at which each begins.
+  using Bar = std::map<int64_t, Timeline::State>;
+
+  void AddBar(const Bar& bar, size_t lane) {
+    for (const auto& [at_ns, state] : bar)
+      changes_.push_back({Since(at_ns), lane, Track::kLife, state});
+  }
+
+  // Replaces what the bar shows as served in that time.
+  static void Interrupt(Bar& bar, int64_t from_ns, int64_t to_ns, const Timeline::State& state) {
+    for (const int64_t at_ns : {from_ns, to_ns}) {
+      const auto after = bar.upper_bound(at_ns);
+      if (at_ns != Failover::kNever && after != bar.begin())
+        bar.try_emplace(at_ns, std::prev(after)->second);
+    }
+    for (auto at = bar.lower_bound(from_ns); at != bar.end() && at->first < to_ns; ++at) {
+      if (at->second.value == "served") at->second = state;
+    }
+  }
+
+  // Most nodes have the cluster down for a moment of each failover, which the lane of its shard shows.
+  bool IsPartOfFailover(const ClusterOutage& outage) const {
+    return outage.to_ns - outage.from_ns < kSecondNs &&
+           std::ranges::any_of(failovers_, [&outage](const Failover& one) {
+             return one.from_ns() <= outage.from_ns && outage.from_ns <= one.served_ns;
+           });
+  }
+
+  // Adds a lane for the times in which no node served. It is named after the nodes that are known.
+  void AddClusterLane() {
+    Bar bar;
+    for (const ClusterOutage& outage : cluster_outages_) {
+      if (IsPartOfFailover(outage)) continue;
+      bar[outage.from_ns] = {.value = "unknown", .words = "no line dates the end of a process"};
+      bar[outage.proved_ns] = {.value = "outage", .words = std::string(kNoNodeServed)};
+      if (outage.to_ns != Failover::kNever) bar[outage.to_ns] = {.value = "served"};
+    }
+    const bool lacks_log = std::ranges::any_of(
+        incident_.nodes, [](const Incident::Node& node) { return node.sources.empty(); });
+    if (!bar.empty())
+      AddBar(bar, timeline_.AddLane(lacks_log ? "nodes with logs" : "whole cluster"));
+  }
+
   // A bar for each shard whose slots had no primary: on top, as that is what clients felt.
   void AddOutages() {
     std::map<size_t, size_t> lanes;  // by the nodes of each shard
+    std::map<size_t, Bar> bars;      // by lane
     for (const Failover& failover : failovers_) {
       if (failover.manual) continue;
       std::vector<size_t> members = failover.replicas;
@@ -81,24 +132,56 @@ class Drawing {
               : timeline_.AddLane(primary.empty() ? "shard of " + incident_.nodes[members[0]].name
                                                   : "slots of " + primary);
       for (const size_t node : members) lanes[node] = lane;
-      AddOutage(failover, lane);
+      AddOutage(failover, bars[lane]);
+    }
+    for (auto& [lane, bar] : bars) {
+      for (const ClusterOutage& outage : cluster_outages_) {
+        if (IsPartOfFailover(outage)) continue;
+        Interrupt(bar, outage.proved_ns, outage.to_ns,
+                  {.value = "outage", .words = std::string(kNoNodeServed)});
+      }
+      for (const Failover& failover : failovers_) {
+        if (!failover.manual && failover.winner != Incident::kNoNode &&
+            lanes.at(failover.winner) == lane)
+          DoubtService(failover, bar);
+      }
+      AddBar(bar, lane);
     }
   }
 
   // Only an outage whose end is logged is drawn as one to its end.
-  void AddOutage(const Failover& failover, size_t lane) {
+  void AddOutage(const Failover& failover, Bar& bar) const {
     const auto change = [&](int64_t at_ns, const char* value) {
-      changes_.push_back({Since(at_ns),
-                          lane,
-                          Track::kLife,
-                          {.value = value, .words = HeadlineOf(incident_, failover)}});
+      bar[at_ns] = {.value = value, .words = HeadlineOf(incident_, failover)};
     };
     const bool nobody = failover.outcome == Failover::Outcome::kNobody;
-    if (failover.outage_ns() != failover.from_ns()) change(failover.from_ns(), "unknown");
-    change(failover.outage_ns(),
-           (failover.end_known && failover.has_outage()) || nobody ? "outage" : "unknown");
+    const bool failed = failover.has_outage() || failover.account != nullptr;
+    if (failover.from_ns() < failover.begin.at_ns) change(failover.from_ns(), "unknown");
+    change(failover.begin.at_ns, (failover.end_known && failed) || nobody ? "outage" : "unknown");
     if (nobody) change(failover.until_ns, "unknown");
     if (failover.served_ns != Failover::kNever) change(failover.served_ns, "served");
+  }
+
+  // The slots are not known to be served while their winner has ended or has the cluster down, until it follows another node.
+  void DoubtService(const Failover& failover, Bar& bar) const {
+    const Timeline::State unknown{.value = "unknown",
+                                  .words = NameOf(incident_, failover.winner) + " did not serve"};
+    int64_t since_ns = Failover::kNever;
+    for (const Event& event : incident_.Since(failover.served_ns + 1)) {
+      if (event.is_victory() &&
+          (event.node == failover.primary || failover.HasReplica(event.node)) &&
+          event.node != failover.winner)
+        return Interrupt(bar, std::min(since_ns, event.at_ns), event.at_ns, unknown);
+      if (event.node != failover.winner) continue;
+      if (event.Is({Kind::kStopped, Kind::kCrashed, Kind::kClusterDown}) ||
+          (event.kind == Kind::kLastSign && incident_.IsMissed(event)))
+        since_ns = std::min(since_ns, event.at_ns);
+      if (since_ns != Failover::kNever &&
+          event.Is({Kind::kClusterUp, Kind::kServesSlots, Kind::kFollows}))
+        Interrupt(bar, std::exchange(since_ns, Failover::kNever), event.at_ns, unknown);
+      if (event.kind == Kind::kFollows) return;
+    }
+    if (since_ns != Failover::kNever) Interrupt(bar, since_ns, Failover::kNever, unknown);
   }
 
   // Nodes of which there is nothing to draw are left out.
@@ -149,11 +232,13 @@ class Drawing {
     });
     const int64_t until_ns = start == incident_.events.end() ? INT64_MAX : start->at_ns;
     const auto failure = std::ranges::find_if(failovers_, [&](const Failover& one) {
-      return one.primary == last.node && one.begin_known && !one.guessed && !one.manual &&
-             one.from_ns() >= last.at_ns && one.from_ns() < until_ns;
+      return one.primary == last.node &&
+             one.begin.basis == net::status::OutageBegin::Basis::kFailure && !one.guessed &&
+             !one.manual && one.from_ns() >= last.at_ns && one.from_ns() < until_ns;
     });
     if (failure == failovers_.end()) {
-      Note(last.node, Track::kLife, last.at_ns, {.value = "unknown"});
+      Note(last.node, Track::kLife, last.at_ns,
+           {.value = last.of == Incident::kEndsRecording ? "down" : "unknown"});
     } else {
       Note(last.node, Track::kLife, failure->from_ns(), {.value = "down"});
     }
@@ -167,7 +252,9 @@ class Drawing {
     }
     for (const Event& event : incident_.events) {
       const bool verdict = event.is_verdict();
-      if (event.kind == Kind::kStopped || event.kind == Kind::kCrashed) {
+      if (event.Is({Kind::kStopped, Kind::kCrashed}) && event.amount == Incident::kUndated) {
+        AddSilence(event);
+      } else if (event.Is({Kind::kStopped, Kind::kCrashed})) {
         Note(event.node, Track::kLife, event.at_ns, {.value = "down"});
       } else if (event.kind == Kind::kLastSign && incident_.IsMissed(event)) {
         AddSilence(event);
@@ -203,8 +290,8 @@ class Drawing {
         shards[event.node] = known ? shard_of(won->primary) : event.node;
         epochs[event.node] = event.epoch;
       }
-      if (event.kind != Kind::kIsPrimary && !event.changes_role()) continue;
-      if (roles_.RoleOf(event.node, event.at_ns) == RoleBook::Role::kWitness) continue;
+      if (!event.Is({Kind::kIsPrimary, Kind::kServesSlots}) && !event.changes_role()) continue;
+      if (roles_.RoleOf(event.node, event.at_ns) == RoleBook::Role::kWithoutData) continue;
       const size_t primary = roles_.PrimaryOf(event.node, event.at_ns);
       const bool leads = roles_.RoleOf(event.node, event.at_ns) == RoleBook::Role::kPrimary;
       const size_t of = leads ? event.node : primary;
@@ -269,6 +356,7 @@ class Drawing {
   const Incident& incident_;
   const RoleBook roles_;
   const std::vector<Failover> failovers_;
+  const std::vector<ClusterOutage> cluster_outages_ = FindClusterOutages(incident_, roles_);
   std::vector<size_t> lanes_;  // by node
   std::vector<Change> changes_;
   Timeline timeline_;

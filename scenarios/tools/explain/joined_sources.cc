@@ -50,7 +50,7 @@ int64_t ZoneOf(const std::vector<Line>& log, const TimesByText& recorded) {
 
 // A recording tells starts and pauses without the log's text.
 bool HasOwnWords(const Line& line) {
-  return line.meaning &&
+  return line.meaning && line.meaning->fact == LogMeaning::Fact::kEvent &&
          (line.meaning->kind == Kind::kStarted || line.meaning->kind == Kind::kStoodStill);
 }
 
@@ -66,6 +66,24 @@ bool IsIn(const Line& line, const LogSource& recorded, const TimesByText& texts)
   return same != texts.end() && std::ranges::any_of(same->second, is_near);
 }
 
+// A crash report has no time, so it follows the log's line before it. Moves it to the end of that process's recording.
+void DateCrashes(LogSource& log, const LogSource& recorded) {
+  for (Line& line : log.lines) {
+    if (!line.meaning || line.meaning->kind != Kind::kCrashed ||
+        line.meaning->amount != Incident::kUndated)
+      continue;
+    const auto start = std::ranges::find_if(recorded.lines, [&line](const Line& later) {
+      return later.at_ns > line.at_ns && later.meaning && later.meaning->kind == Kind::kStarted;
+    });
+    const int64_t end_ns = start == recorded.lines.end() ? recorded.last_ns : start->before_ns;
+    const auto goes_on = [&](const Line& later) { return &later > &line && later.at_ns <= end_ns; };
+    // The recording lacks that process, or has not noted its restart.
+    if (end_ns == LogSource::kNeverNs || std::ranges::any_of(log.lines, goes_on)) continue;
+    if (end_ns + kSecondNs > line.at_ns) line.meaning->of = Incident::kEndsRecording;
+    line.at_ns = std::max(line.at_ns, end_ns + 1);
+  }
+}
+
 void Join(LogSource& log, LogSource recorded) {
   const TimesByText texts = TimesOf(recorded.lines);
   const int64_t zone_ns = ZoneOf(log.lines, texts);
@@ -73,6 +91,8 @@ void Join(LogSource& log, LogSource recorded) {
     line.at_ns -= zone_ns;
     if (line.before_ns != LogSource::kNeverNs) line.before_ns -= zone_ns;
   }
+  if (!log.lines.empty()) log.log_begin_ns = log.lines.front().at_ns;
+  DateCrashes(log, recorded);
   std::erase_if(log.lines, [&](const Line& line) { return IsIn(line, recorded, texts); });
   log.lines.insert(log.lines.end(), std::make_move_iterator(recorded.lines.begin()),
                    std::make_move_iterator(recorded.lines.end()));
@@ -87,6 +107,9 @@ void Join(LogSource& log, LogSource recorded) {
 }  // namespace
 
 void JoinSources(std::vector<LogSource>& logs, std::vector<LogSource> recorded) {
+  for (LogSource& log : logs) {
+    if (!log.lines.empty()) log.log_begin_ns = log.lines.front().at_ns;
+  }
   for (LogSource& source : recorded) {
     const auto same = std::ranges::find(logs, source.id, &LogSource::id);
     if (same == logs.end() || source.id.empty()) {

@@ -189,6 +189,8 @@ class Assembly {
     const bool known = !source.id.empty() && book_.Knows(source.id);
     const size_t index = known ? book_.OfId(source.id) : book_.Add(source.name, source.id);
     Incident::Node& node = incident_.nodes[index];
+    node.log_begin_ns =
+        std::min(node.sources.empty() ? INT64_MAX : node.log_begin_ns, source.log_begin_ns);
     node.sources.insert(node.sources.end(), source.paths.begin(), source.paths.end());
     if (node.address.empty()) node.address = source.address;
     node.only_warnings = MayLackNotices(source);
@@ -263,22 +265,34 @@ class Assembly {
   }
 
   void AddLines(const LogSource& source, size_t node) {
+    constexpr int64_t kExitNs =
+        1'000'000'000;  // a recording may go on this long after the log's last line
     bool ended = true;
+    int64_t end_ns = LogSource::kNeverNs;  // of the line that says how the present process ended
+    const auto add_last_sign = [&](int64_t at_ns, bool is_recorded) {
+      if (ended || at_ns == LogSource::kNeverNs || end_ns >= at_ns - kExitNs) return;
+      incident_.events.push_back({.at_ns = at_ns,
+                                  .node = node,
+                                  .kind = Kind::kLastSign,
+                                  .amount = source.log_begin_ns > at_ns ? Incident::kUnlogged : 0,
+                                  .of = is_recorded ? Incident::kEndsRecording : 0});
+    };
     for (const LogSource::Line& line : source.lines) {
       const Kind kind = line.meaning ? line.meaning->kind : Kind::kIsPrimary;
       const bool event = line.meaning && line.meaning->fact == LogMeaning::Fact::kEvent;
-      const bool again = event && kind == Kind::kStarted && line.before_ns != LogSource::kNeverNs;
-      if (again && !ended) Add(node, line.before_ns, Kind::kLastSign);
+      if (event && kind == Kind::kStarted) {
+        add_last_sign(line.before_ns, line.text.empty());
+        end_ns = LogSource::kNeverNs;
+      }
       ended = event && (kind == Kind::kStopped || kind == Kind::kCrashed);
+      if (ended) end_ns = line.at_ns;
       if (line.role != '?') {
         if (line.role == 'M') follows_.erase(node);
         Add(node, line.at_ns, line.role == 'M' ? Kind::kIsPrimary : Kind::kIsReplica);
       }
       if (line.meaning) AddMeaning(*line.meaning, line, node);
     }
-    if (!ended && source.last_ns != LogSource::kNeverNs) {
-      Add(node, source.last_ns, Kind::kLastSign);
-    }
+    add_last_sign(source.last_ns, false);
   }
 
   void AddMeaning(const LogMeaning& said, const LogSource::Line& line, size_t node) {
@@ -414,7 +428,7 @@ Incident IncidentFromLogs(const std::vector<LogFile>& files, std::vector<std::st
   incident.has_times = std::ranges::any_of(
       sources, [](const LogSource& source) { return source.last_ns > kFirstDayNs; });
   incident.has_dates = !std::ranges::any_of(sources, &LogSource::no_date);
-  incident.has_gaps = std::ranges::any_of(sources, HasGaps);
+  incident.has_gaps = reading.has_gaps() || std::ranges::any_of(sources, HasGaps);
   if (!sources.empty()) incident.zone_s = sources[0].zone_s;
   Assembly assembly(incident);
   assembly.AddSources(std::move(sources), nodes);

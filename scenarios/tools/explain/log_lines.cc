@@ -44,6 +44,7 @@ constexpr std::string_view kAll = "Redis 3.0, Valkey 7.2 and later";
 constexpr std::string_view kNorn = "norn 0.1 and later";
 constexpr std::string_view kNorn3 = "norn 0.3 and later";
 constexpr std::string_view kNorn6 = "norn 0.6 and later";
+constexpr std::string_view kNorn8 = "norn 0.8 and later";
 
 // clang-format off
 constexpr Row kRows[] = {
@@ -59,6 +60,8 @@ constexpr Row kRows[] = {
     Own("Reconnecting to $ * after failure", "Redis 6.2, Valkey 7.2 and later", Fact::kPrimaryAddress),
     Own("Reconnecting to $ *", "Redis 6.2, Valkey 7.2 and later", Fact::kPrimaryAddress),
     {"This node is a witness", "norn 0.4 and later", Kind::kIsWitness},
+    {"This node is only an endpoint", "norn 0.5 and later", Kind::kHasNoSlots},
+    {"This node has no slots, and follows no primary", kNorn8, Kind::kHasNoSlots},
     // Failure detection.
     {"NODE @ possibly failing", "Valkey 8.0, norn 0.1 and later", Kind::kSuspects},
     {"*** NODE @ possibly failing", "Redis 3.0 and later, Valkey 7.2", Kind::kSuspects},
@@ -118,6 +121,7 @@ constexpr Row kRows[] = {
     {"Manual failover requested by replica @.", "Redis 5.0, Valkey 7.2, norn 0.3 and later", Kind::kHandsOver},
     {"Manual failover timed out", kAll, Kind::kHandoverTimedOut},
     // Who follows whom.
+    {"Node @ replaced node & in epoch # (*). The outage lasted % milliseconds", kNorn8, Kind::kTimesOutage},
     {"A failover occurred in shard ~; node & lost % slot(s) to node @ with a config epoch of #", "Redis 7.4 and later", Kind::kSeesTakeover},
     {"A failover occurred in shard ~; node & lost % slot(s) and failed over to node @ with a config epoch of #", "Valkey 9.0 and later", Kind::kSeesTakeover},
     {"A failover occurred in shard ~; node & failed over to node @ with a config epoch of #", "Valkey 8.0 and 8.1", Kind::kSeesTakeover},
@@ -226,6 +230,8 @@ constexpr Row kRows[] = {
     With("Bad file format reading the append only file", kAll, Kind::kCrashed, Incident::kCannotStart),
     With("Failed listening on port ~, aborting", "Redis 6.2, Valkey 7.2 and later", Kind::kCrashed, Incident::kCannotStart),
     With("~.rdb: Can't handle RDB format version", kNorn6, Kind::kCrashed, Incident::kCannotStart),
+    With("Can't persist the append-only log under appendfsync always, exiting", kNorn6, Kind::kCrashed, Incident::kExits),
+    With("A value cannot be read from tier-dir: ~Stopping", "norn 0.7 and later", Kind::kCrashed, Incident::kExits),
     {"Received shutdown signal", kAll, Kind::kStopping},
     {"Received SIG~ scheduling shutdown", kAll, Kind::kStopping},
     {"Saving the final ", kAll, Kind::kStopping},

@@ -11,6 +11,7 @@
 
 #include "absl/strings/str_replace.h"
 #include "engine/base/words.h"
+#include "net/status/tool/bundle.h"
 #include "scenarios/tools/explain/entry/calendar.h"
 #include "scenarios/tools/explain/entry/log_entry.h"
 #include "scenarios/tools/explain/own_ids.h"
@@ -111,7 +112,7 @@ bool StartedBefore(const LogSource& source, int64_t at_ns, std::string_view mark
     if (line->meaning->fact != Fact::kEvent) return false;
     last_ns = std::max(last_ns, line->at_ns);
     using enum Incident::Kind;
-    if (std::ranges::count(std::array{kLoaded, kReady, kBeginsTerm, kIsWitness},
+    if (std::ranges::count(std::array{kLoaded, kReady, kBeginsTerm, kIsWitness, kHasNoSlots},
                            line->meaning->kind))
       continue;
     const bool loads = line->at_ns < last_ns && line->text.starts_with("norn");
@@ -392,6 +393,7 @@ std::vector<LogSources::Pasted> LogSources::Parse(std::string_view path, std::st
                        std::exchange(heading, "")});
       continue;
     }
+    has_gaps_ |= line == net::status::kMissingLinesRemark;
     if (IsOrnament(line)) continue;
     remark = true;
     if (const std::optional<std::string> name = SectionOf(line)) {

@@ -40,8 +40,10 @@ struct LogSource {
   int64_t last_id_ns = kNeverNs;  // and of the last one
   std::optional<int64_t> zone_s;
   int64_t last_ns = kNeverNs;
-  bool no_year = false;                    // times are in kNoYear (calendar.h)
-  bool no_date = false;                    // and begin on its first day
+  int64_t log_begin_ns =
+      INT64_MAX;         // of the first line that is not from a recording; set by JoinSources
+  bool no_year = false;  // times are in kNoYear (calendar.h)
+  bool no_date = false;  // and begin on its first day
   std::optional<bool> only_warnings = {};  // of the lines with a time
 };
 
@@ -61,6 +63,8 @@ class LogSources {
   // Of nodes.conf and CLUSTER NODES, wherever they stood.
   std::vector<cluster::NodeLine> TakeNodes() { return std::move(nodes_); }
   size_t skipped() const { return skipped_; }
+  // Tells whether a remark of a bundle says that lines are left out.
+  bool has_gaps() const { return has_gaps_; }
 
  private:
   struct Growing {
@@ -93,6 +97,7 @@ class LogSources {
   std::map<std::string, Parts> sources_;
   std::vector<cluster::NodeLine> nodes_;
   size_t skipped_ = 0;
+  bool has_gaps_ = false;
   std::map<std::pair<std::string, int64_t>, size_t>
       lines_left_;  // of this text, by key and process id
 };

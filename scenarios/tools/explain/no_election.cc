@@ -136,7 +136,7 @@ class RestartWatch {
   void Tell(const Restart& restart) {
     const size_t node = restart.start->node;
     const int64_t at_ns = restart.start->at_ns;
-    if (!restart.leads) return;
+    if (!restart.leads || roles_.RoleOf(node, at_ns + kSoonNs) == Role::kWithoutData) return;
     const bool told = std::ranges::any_of(episodes_, [&](const Episode& episode) {
       const Failover* const one = episode.failover;
       return one && one->primary == node && !one->manual && one->from_ns() <= at_ns + kSoonNs &&
@@ -428,6 +428,123 @@ void AddClusterDown(const Incident& incident, Episodes& episodes) {
   episodes.push_back(std::move(episode));
 }
 
+// Follows whether each node with a log serves, to find the times in which none does.
+class ServiceTracker {
+ public:
+  ServiceTracker(const Incident& incident, const RoleBook& roles)
+      : incident_(incident), roles_(roles), nodes_(incident.nodes.size()) {
+    for (const Event& event : incident.events)
+      nodes_[event.node].logs_state |= event.kind == Kind::kClusterUp;
+  }
+
+  std::vector<ClusterOutage> Outages() {
+    for (const Event& event : incident_.events) {
+      while (!pause_ends_.empty() && *pause_ends_.begin() <= event.at_ns)
+        Conclude(pause_ends_.extract(pause_ends_.begin()).value());
+      if (Take(event)) Conclude(event.at_ns);
+    }
+    for (const int64_t at_ns : pause_ends_) Conclude(at_ns);
+    std::erase_if(outages_, [](const ClusterOutage& one) { return one.proved_ns == kNever; });
+    return std::move(outages_);
+  }
+
+ private:
+  // The best first.
+  enum class Service : uint8_t { kServes, kNotKnown, kRefuses, kGone };
+  struct Node {
+    Service service = Service::kServes;
+    int64_t paused_until_ns = INT64_MIN;
+    bool logs_state = false;  // its log would show when the cluster is up again
+  };
+
+  // Returns false if the event changes nothing.
+  bool Take(const Event& event) {
+    Node& node = nodes_[event.node];
+    const bool is_recorded = event.of == Incident::kEndsRecording;
+    if (event.Is({Kind::kClusterUp, Kind::kServesSlots})) {
+      node.service = Service::kServes;
+    } else if (event.kind == Kind::kClusterDown && !incident_.nodes[event.node].only_warnings) {
+      node.service = Service::kRefuses;
+    } else if (event.Is({Kind::kStopped, Kind::kCrashed})) {
+      node.service =
+          event.amount != Incident::kUndated || is_recorded ? Service::kGone : Service::kNotKnown;
+    } else if (event.kind == Kind::kLastSign && incident_.IsMissed(event)) {
+      node.service = is_recorded ? Service::kGone : std::max(node.service, Service::kNotKnown);
+    } else if (event.kind == Kind::kStarted && node.service != Service::kServes) {
+      node.service = node.logs_state ? Service::kGone : Service::kServes;
+    } else if (event.kind == Kind::kStoodStill) {
+      pause_ends_.insert(node.paused_until_ns = event.resumed_ns());
+    } else if ((event.is_verdict() || event.kind == Kind::kSuspects) &&
+               nodes_[event.about].service == Service::kNotKnown) {
+      nodes_[event.about].service = Service::kGone;
+    } else {
+      return event.changes_role();
+    }
+    return true;
+  }
+
+  bool is_open() const { return !outages_.empty() && outages_.back().to_ns == kNever; }
+
+  // Returns the best service of any node. That a single node has ended says nothing of a cluster.
+  Service BestAt(int64_t at_ns) const {
+    Service best = Service::kGone;
+    size_t logs = 0;
+    bool refuses = false;
+    size_t members = 0;
+    for (size_t i = 0; i < nodes_.size(); ++i) {
+      if (incident_.nodes[i].sources.empty()) continue;
+      const Service service =
+          at_ns < nodes_[i].paused_until_ns ? Service::kGone : nodes_[i].service;
+      ++logs;
+      refuses |= service == Service::kRefuses;
+      if (roles_.RoleOf(i, at_ns) == Role::kWithoutData) continue;
+      ++members;
+      // A replica that starts has the cluster up until it misses its primary, so only the primary's log ends an outage.
+      const size_t primary = roles_.PrimaryOf(i, at_ns);
+      if (is_open() && service == Service::kServes && primary != kNoNode &&
+          !incident_.nodes[primary].sources.empty())
+        continue;
+      best = std::min(best, service);
+    }
+    if (members == 0) return refuses ? Service::kRefuses : Service::kServes;
+    return refuses || logs > 1 ? best : Service::kServes;
+  }
+
+  void Conclude(int64_t at_ns) {
+    const Service best = BestAt(at_ns);
+    if (best == Service::kServes) {
+      if (is_open()) outages_.back().to_ns = at_ns;
+      return;
+    }
+    ClusterOutage& outage =
+        is_open() ? outages_.back() : outages_.emplace_back(ClusterOutage{.from_ns = at_ns});
+    if (best != Service::kNotKnown) outage.proved_ns = std::min(outage.proved_ns, at_ns);
+    outage.all_gone |= best == Service::kGone;
+  }
+
+  const Incident& incident_;
+  const RoleBook& roles_;
+  std::vector<Node> nodes_;
+  std::multiset<int64_t> pause_ends_;
+  std::vector<ClusterOutage> outages_;
+};
+
+// No failover tells of the time in which all nodes were gone, because none was left to declare a failure.
+void AddTotalOutages(const Incident& incident, const RoleBook& roles, Episodes& episodes) {
+  for (const ClusterOutage& outage : FindClusterOutages(incident, roles)) {
+    if (!outage.all_gone || outage.to_ns == kNever) continue;
+    episodes.push_back(
+        {.at_ns = outage.proved_ns,
+         .state = State::kServed,
+         .now =
+             fmt::format("An outage ended at {}. No node of these logs served from {} on, for {} "
+                         "{}: all that hold data were down or stood still.",
+                         ClockText(incident, outage.to_ns), ClockText(incident, outage.proved_ns),
+                         outage.from_ns < outage.proved_ns ? "at least" : "about",
+                         SpanText(outage.to_ns - outage.proved_ns))});
+  }
+}
+
 // The last word has the last known state of every node. If none is a primary that runs, or has heard from one, nothing is served.
 void AddMissingPrimary(const Incident& incident, const RoleBook& roles, Episodes& episodes) {
   std::map<size_t, const Event*> last;  // by node: its last line on itself or on its primary
@@ -510,6 +627,11 @@ void AddMissingEvidence(const Incident& incident, const RoleBook& roles, Episode
 }  // namespace
 }  // namespace inference
 
+std::vector<ClusterOutage> FindClusterOutages(const Incident& incident, const RoleBook& roles) {
+  if (!incident.IsOfCluster() || !incident.has_times) return {};
+  return inference::ServiceTracker(incident, roles).Outages();
+}
+
 void AddTroubles(const Incident& incident, const RoleBook& roles, Episodes& episodes) {
   inference::AddCutOffReplicas(incident, roles, episodes);
   inference::AddNonFailures(incident, episodes);
@@ -519,6 +641,7 @@ void AddTroubles(const Incident& incident, const RoleBook& roles, Episodes& epis
   inference::AddMissingPrimary(incident, roles, episodes);
   inference::AddLoggedLosses(incident, roles, episodes);
   inference::AddMissingEvidence(incident, roles, episodes);
+  inference::AddTotalOutages(incident, roles, episodes);
 }
 
 }  // namespace norn::scenarios

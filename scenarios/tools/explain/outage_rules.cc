@@ -1,6 +1,7 @@
 // When an outage began, and how much of the time after its first sign is proved.
 
 #include <map>
+#include <utility>
 
 #include "scenarios/tools/explain/rules.h"
 
@@ -159,6 +160,51 @@ Found PrimaryRunsOn(const Scene& s) {
   return runs != nullptr && runs->at_ns >= s.one.from_ns() + kNewsNs ? runs : nullptr;
 }
 
+// ---- what else dates the beginning ----
+
+// Returns the time that the line's amount of milliseconds counts from.
+Found CountsBack(const Event* line) {
+  return line == nullptr ? Found()
+                         : Found::At(line->at_ns - line->amount * 1'000'000, kNoNode, line);
+}
+
+// Prefers a node that knows more than silence, and then the winner, as the status does.
+Found NodeTimesIt(const Scene& s) {
+  if (s.one.outcome != Outcome::kTookOver) return {};
+  const auto rank = [&s](const Event& line) {
+    return std::pair(line.Says("fell silent"), line.node != s.one.winner);
+  };
+  const Event* best = nullptr;
+  for (const Event& line :
+       s.incident.Between(s.one.served_ns - kClockNs, s.one.served_ns + kNewsNs)) {
+    if (About(s.one.winner, Kind::kTimesOutage)(line) &&
+        (s.one.epoch == 0 || line.epoch == s.one.epoch) &&
+        (best == nullptr || rank(line) < rank(*best)))
+      best = &line;
+  }
+  return CountsBack(best);
+}
+
+// Takes the verdict of the node that heard the primary last. A connection that was closed is a better sign than silence.
+Found VerdictTimesSilence(const Scene& s) {
+  const auto closes = [](const Event& line) { return line.is_loss() && !line.IsTimeout(); };
+  if (s.one.guessed || std::ranges::any_of(s.incident.At(s.one.from_ns()), closes)) return {};
+  Found last;
+  for (const Event& line :
+       s.incident.Between(s.one.from_ns(), std::min(s.one.served_ns, s.one.closed_ns))) {
+    if (!About(s.one.primary, Kind::kDeclaresFailed)(line) || line.amount == 0) continue;
+    const Found heard = CountsBack(&line);
+    // A node does not count its own pause as the other's silence.
+    const auto paused = [&](const Event& own) {
+      return By(line.node, Kind::kStoodStill)(own) && own.resumed_ns() + kClockNs > heard.at_ns;
+    };
+    if ((!last.holds || heard.at_ns > last.at_ns) &&
+        !s.Last(line.at_ns - kIdleNs, line.at_ns, paused))
+      last = heard;
+  }
+  return last;
+}
+
 constexpr Rule kOutageRules[] = {
     {"primary-logs", Claim::kAlive, PrimaryLogs},
     {"primary-answers", Claim::kAlive, PrimaryAnswers},
@@ -175,6 +221,8 @@ constexpr Rule kOutageRules[] = {
     {"no-new-connection", Claim::kConfirmed, OfCoveredLoss<NoNewConnection>},
     {"verdict-comes-later", Claim::kMayHaveServed, VerdictComesLater},
     {"primary-runs-on", Claim::kMayHaveServed, PrimaryRunsOn},
+    {"node-times-it", Claim::kTimedByNode, NodeTimesIt},
+    {"verdict-times-silence", Claim::kLastHeard, VerdictTimesSilence},
 };
 
 }  // namespace

@@ -100,12 +100,18 @@ void RecordedLog::Tell(LogMeaning meaning, std::string text) {
                            .before_ns = source_.last_ns});
 }
 
-void RecordedLog::Log(std::string_view line) {
+void RecordedLog::Log(const cluster::Member& member, std::string_view line) {
   std::optional<LogMeaning> meaning = MeaningOf(line);
   if (!meaning || meaning->fact != LogMeaning::Fact::kEvent) return;
   // RecordedIncident adds the pauses, also the short ones.
   if (meaning->kind == Kind::kStoodStill) return;
   if (meaning->kind == Kind::kFollows) primary_ = meaning->about.id;
+  if (meaning->kind == Kind::kDeclaresFailed || meaning->kind == Kind::kHearsFailed) {
+    const std::optional<cluster::NodeId> id = cluster::NodeId::Parse(meaning->about.id);
+    const cluster::ClusterNode* const failed = id ? member.view().Find(*id) : nullptr;
+    if (failed != nullptr && !member.view().HasSlots(failed->shard))
+      meaning->of = Incident::kHadNoSlots;
+  }
   Tell(*std::move(meaning), std::string(line));
 }
 
@@ -124,11 +130,11 @@ void RecordedLog::Began(const cluster::Member& member, bool new_life, WallTime w
   if (new_life) Tell({.kind = Kind::kStarted});
   if (first) {
     source_.zone_s = 0;
-    if (member.view().self().told.witness) Tell({.kind = Kind::kIsWitness});
     primary_ = source_.primary = member.view().self().primary.str();
   }
   source_.last_ns = at_ns_;
   served_.clear();
+  duty_.reset();
   LookAt(member);
 }
 
@@ -139,6 +145,10 @@ void RecordedLog::LookAt(const cluster::Member& member) {
     source_.lines.push_back({.at_ns = at_ns_, .role = role, .meaning = {}, .text = ""});
   }
   role_ = role;
+  std::optional<Kind> duty;
+  if (self.is_primary() && !member.view().HasSlots(self.shard))
+    duty = self.told.witness ? Kind::kIsWitness : Kind::kHasNoSlots;
+  if (std::exchange(duty_, duty) != duty && duty) Tell({.kind = *duty});
   const bool serves = self.is_primary() && self.owns_slots() && member.serves();
   if (!serves) served_.clear();
   if (serves && served_.empty()) {
@@ -160,7 +170,7 @@ void RecordedLog::Heard(const cluster::Member& member, const cluster::MemberInpu
                         std::span<const cluster::MemberAction> actions, WallTime wall) {
   at_ns_ = std::max(at_ns_, wall.us * 1000);
   for (const cluster::MemberAction& action : actions) {
-    if (const auto* log = std::get_if<cluster::member_action::Log>(&action)) Log(log->line);
+    if (const auto* log = std::get_if<cluster::member_action::Log>(&action)) Log(member, log->line);
     if (const auto* send = std::get_if<cluster::member_action::Send>(&action)) Say(member, *send);
   }
   LookAt(member);

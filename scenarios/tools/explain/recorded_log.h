@@ -3,6 +3,7 @@
 // and what it never logs: each vote that it gave or denied, when it served its slots, when it stood still.
 
 #include <cstdint>
+#include <optional>
 #include <set>
 #include <span>
 #include <string>
@@ -33,7 +34,7 @@ class RecordedLog final : public ReplayListener {
 
  private:
   void Tell(LogMeaning meaning, std::string text = "");
-  void Log(std::string_view line);
+  void Log(const cluster::Member& member, std::string_view line);
   void Say(const cluster::Member& member, const cluster::member_action::Send& send);
   void LookAt(const cluster::Member& member);
 
@@ -42,8 +43,9 @@ class RecordedLog final : public ReplayListener {
   cluster::BusMessage scratch_;
   int64_t at_ns_ = 0;
   char role_ = '?';
-  std::string primary_;  // that it follows
-  std::string served_;   // its slots, while it takes writes for them
+  std::string primary_;                 // that it follows
+  std::string served_;                  // its slots, while it takes writes for them
+  std::optional<Incident::Kind> duty_;  // kIsWitness or kHasNoSlots, as last told in this life
   uint64_t routes_version_ = UINT64_MAX;
   // Requests and their answers are repeated until they arrive.
   std::set<std::tuple<Incident::Kind, std::string, uint64_t>> told_;

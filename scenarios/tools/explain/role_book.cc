@@ -31,11 +31,30 @@ void RoleBook::AddLine(const Incident::Event& event) {
   Log& log = logs_[event.node];
   log.first_ns = std::min(log.first_ns, event.at_ns);
   log.last_ns = event.at_ns;
-  if (event.is_victory() || event.kind == Kind::kFollows)
-    log.of_witness = false;  // it holds data now
-  log.of_witness |= event.kind == Kind::kIsWitness;
+  AddDuty(event, log);
   if (event.kind == Kind::kStarted) log.started_ns = event.at_ns;
   if (event.is_victory() && event.epoch != 0) log.victories[event.epoch] = event.kind;
+}
+
+// A line that names a node without data also holds for the time before it, back to the last process that was in a shard.
+void RoleBook::AddDuty(const Incident::Event& event, Log& log) {
+  WithoutData* open = !log.without_data.empty() && log.without_data.back().to_ns == INT64_MAX
+                          ? &log.without_data.back()
+                          : nullptr;
+  const bool has_data =
+      event.is_victory() || event.is_connection() ||
+      event.Is({Kind::kFollows, Kind::kServesSlots, Kind::kServesReplica, Kind::kHasWrites});
+  if (has_data) log.data_ns = event.at_ns;
+  // A spare node may have got slots without a line, so it says again at each start that it has none.
+  if (open != nullptr && (has_data || (event.kind == Kind::kStarted && !open->is_witness)))
+    open->to_ns = event.at_ns;
+  if (!event.Is({Kind::kIsWitness, Kind::kHasNoSlots})) return;
+  if (open == nullptr) {
+    open = &log.without_data.emplace_back();
+    if (log.data_ns != INT64_MIN)
+      open->from_ns = log.started_ns > log.data_ns ? log.started_ns : event.at_ns;
+  }
+  open->is_witness = event.kind == Kind::kIsWitness;
 }
 
 void RoleBook::AddOwn(const Incident::Event& event) {
@@ -69,6 +88,10 @@ void RoleBook::AddOwn(const Incident::Event& event) {
 void RoleBook::AddAboutOther(const Incident::Event& event) {
   std::vector<Since>& known = nodes_[event.about];
   const Since now = known.back();
+  // The recording of a node that is killed lacks its last second, in which it may have got slots.
+  std::vector<WithoutData>& spans = logs_[event.about].without_data;
+  if (event.kind == Kind::kFollows && !spans.empty() && !spans.back().is_witness)
+    spans.back().to_ns = std::min(spans.back().to_ns, event.at_ns);
   if (event.kind == Kind::kSeesReplica) {
     if (!now.own || (now.role != Role::kPrimary && now.primary == Incident::kNoNode)) {
       known.push_back({event.at_ns, Role::kReplica, event.from, "", event.at_ns, now.own});
@@ -101,7 +124,11 @@ const RoleBook::Since& RoleBook::At(size_t node, int64_t at_ns) const {
 }
 
 RoleBook::Role RoleBook::RoleOf(size_t node, int64_t at_ns) const {
-  return logs_[node].of_witness ? Role::kWitness : At(node, at_ns).role;
+  const auto holds = [at_ns](const WithoutData& span) {
+    return span.from_ns <= at_ns && (at_ns < span.to_ns || span.to_ns == INT64_MAX);
+  };
+  return std::ranges::any_of(logs_[node].without_data, holds) ? Role::kWithoutData
+                                                              : At(node, at_ns).role;
 }
 
 size_t RoleBook::PrimaryOf(size_t node, int64_t at_ns) const { return At(node, at_ns).primary; }

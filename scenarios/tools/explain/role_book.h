@@ -14,7 +14,8 @@ namespace norn::scenarios {
 
 class RoleBook {
  public:
-  enum class Role : uint8_t { kUnknown, kPrimary, kReplica, kWitness };
+  // kWithoutData: a witness, a proxy or a spare node. Its lines are marked as a primary's.
+  enum class Role : uint8_t { kUnknown, kPrimary, kReplica, kWithoutData };
 
   // Requires: the events are in order.
   explicit RoleBook(const Incident& incident);
@@ -55,14 +56,21 @@ class RoleBook {
     bool unnamed = false;  // it connected to a primary that no line names
     bool logs_as_primary = false;
   };
+  struct WithoutData {
+    int64_t from_ns = INT64_MIN;
+    int64_t to_ns = INT64_MAX;
+    bool is_witness = false;
+  };
   struct Log {
-    bool of_witness = false;  // whose lines are marked as a primary's
+    std::vector<WithoutData> without_data = {};
+    int64_t data_ns = INT64_MIN;  // its last line as a member of a shard
     int64_t first_ns = INT64_MAX;
     int64_t last_ns = INT64_MIN;
     int64_t started_ns = INT64_MIN;                     // its last start
     std::map<uint64_t, Incident::Kind> victories = {};  // by epoch
   };
   void AddLine(const Incident::Event& event);
+  static void AddDuty(const Incident::Event& event, Log& log);
   void AddOwn(const Incident::Event& event);
   void AddAboutOther(const Incident::Event& event);
   const Since& At(size_t node, int64_t at_ns) const;

@@ -169,11 +169,15 @@ std::string LifeSentence(const Event& event, const std::string& who) {
     case Kind::kCrashed:
       if (event.details == Incident::kCannotStart)
         return fmt::format("{} could not start (\"{}\")", who, event.line);
+      if (event.details == Incident::kExits)
+        return fmt::format("{} exited (\"{}\")", who, event.line);
       return fmt::format("{} crashed{}{}", who, undated,
                          !event.details.empty() ? ", signal " + event.details
                          : event.Says("ASSERT") ? ": an assertion failed"
                                                 : "");
     case Kind::kLastSign:
+      if (event.amount == Incident::kUnlogged)
+        return fmt::format("nothing more came from {}; no log covers that time", who);
       return fmt::format("nothing more came from {}, and no shutdown was logged", who);
     case Kind::kStoodStill:
       return fmt::format("{} stood still for {}: paused, or without CPU time", who,

@@ -129,15 +129,23 @@ class Watching {
     int64_t down_ns = kNever;    // the first Sentinel misses it
     int64_t agreed_ns = kNever;  // enough do
     int64_t back_ns = kNever;
-    int64_t reset_ns = kNever;  // a Sentinel was told to forget what it knew
+    int64_t reset_ns = kNever;    // a Sentinel was told to forget what it knew
+    int64_t dropped_ns = kNever;  // the last Sentinel that missed it stopped watching it
     int64_t promoted_ns = kNever;
     std::string promoted;           // the replica's address
     std::set<size_t> missing = {};  // the Sentinels that miss it now
     std::vector<std::pair<int64_t, const Abort*>> aborts;
     bool forced = false;
+    bool was_never_heard = false;   // set with `dropped_ns`: no line shows an answer since +monitor
     size_t votes = 0;               // of the last Sentinel that was not elected
     std::string selected;           // the replica that is to be promoted
     int64_t converted_ns = kNever;  // another Sentinel made it a replica again
+  };
+
+  // A primary has named a replica (+slave).
+  struct Answer {
+    std::string address;
+    int64_t at_ns = 0;
   };
 
   // The votes for a Sentinel's last attempt.
@@ -170,6 +178,8 @@ class Watching {
     if (words[0] == "+slave" || words[0] == "+sentinel" || words[0] == "-sdown" ||
         words[1] == "slave")
       unanswered_[watched->name] = kNever;
+    if (words[0] == "+slave") answers_[watched->name] = {watched->address, event.at_ns};
+    if (words[0] == "+monitor" || words[0] == "-monitor") Retargeted(event, *watched);
     if (words[0] == "+reboot" && words[1] == "master") reboots_.emplace_back(&event, *watched);
     if (words[1] != "master" && words[0].ends_with("sdown")) {
       auto& down = others_down_[{watched->name, words[1]}];
@@ -184,6 +194,17 @@ class Watching {
     const auto replaced = replaced_.find({watched->name, watched->address});
     if (replaced != replaced_.end() && event.at_ns - replaced->second < kSameNs) return;
     Note(event, words, *watched);
+  }
+
+  // A Sentinel that is told to forget a primary, or starts with another address for it, no longer misses it.
+  void Retargeted(const Event& event, const Watched& watched) {
+    State& state = states_[watched.name];
+    const bool is_same = state.address == watched.address;
+    if (event.details.starts_with('+') == is_same || state.back_ns != kNever) return;
+    if (state.missing.erase(event.node) == 0 || !state.missing.empty()) return;
+    state.dropped_ns = event.at_ns;
+    const auto since = unanswered_.find(watched.name);
+    state.was_never_heard = since != unanswered_.end() && since->second <= state.down_ns;
   }
 
   void Note(const Event& event, const std::vector<std::string>& words, const Watched& watched) {
@@ -211,6 +232,7 @@ class Watching {
     if (misses) {
       state.down_ns = std::min(state.down_ns, event.at_ns);
       state.missing.insert(event.node);
+      state.dropped_ns = kNever;
     }
     if (what == "+odown" || (what == "+try-failover" && !state.forced)) {
       state.agreed_ns = std::min(state.agreed_ns, event.at_ns);
@@ -434,9 +456,30 @@ class Watching {
     return true;
   }
 
+  // Tells of an address that no Sentinel watches any more, such as a placeholder with which it was started.
+  void TellDropped(const std::string& name, const State& state) {
+    Episode& episode = Add(
+        name,
+        {.at_ns = state.first_ns,
+         .headline = fmt::format(
+             "{}: {} did not answer, and at {} the Sentinels that missed it stopped watching it.",
+             name, state.address, Clock(state.dropped_ns)),
+         .state = Episode::State::kNotKnown,
+         .now = fmt::format("{}: no line shows an answer of its primary since {}.", name,
+                            Clock(state.dropped_ns))});
+    const auto answer = answers_.find(name);
+    if (answer == answers_.end() || answer->second.at_ns < state.dropped_ns) return;
+    episode.state = Episode::State::kServed;
+    episode.now = fmt::format("{}: its primary is {}, which answered at {}.", name,
+                              answer->second.address, Clock(answer->second.at_ns));
+    episode.data_unknown = !state.was_never_heard;
+  }
+
   // Tells of a failure that ends without +switch-master.
   void Leave(const std::string& name, State state) {
-    if (state.first_ns == kNever || TellUnanswered(name, state)) return;
+    if (state.first_ns == kNever) return;
+    if (state.dropped_ns != kNever && state.promoted_ns == kNever) return TellDropped(name, state);
+    if (TellUnanswered(name, state)) return;
     const bool back = state.back_ns != kNever;
     // The log of a replica may go on where those of the Sentinels end.
     const Event* const own =
@@ -546,6 +589,7 @@ class Watching {
   std::map<std::pair<std::string, std::string>, int64_t> replaced_;  // by name and old address
   // Addresses, by name and "slave" or "sentinel".
   std::map<std::pair<std::string, std::string>, std::set<std::string>> others_down_;
+  std::map<std::string, Answer> answers_;  // by name: the last one
   std::vector<const Event*> trouble_;
   std::vector<std::pair<const Event*, Watched>> reboots_;
   std::set<const Event*> promotions_;  // the lines of nodes that a Sentinel's episode tells of

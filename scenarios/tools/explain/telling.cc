@@ -153,8 +153,30 @@ std::string KindsText(const Incident& incident) {
   return ListText({kinds.begin(), kinds.end()});
 }
 
-// Whose view is missing.
-std::string SourcesText(const Incident& incident, size_t width) {
+// Names the logs that begin after `trouble_ns`, and the nodes that have only a recording where others have logs.
+std::string LateLogsText(const Incident& incident, int64_t trouble_ns) {
+  std::string text;
+  std::vector<std::string> recorded;
+  bool has_logs = false;
+  for (size_t i = 0; i < incident.nodes.size(); ++i) {
+    const Incident::Node& node = incident.nodes[i];
+    if (node.sources.empty()) continue;
+    if (node.log_begin_ns == INT64_MAX) {
+      if (node.sources[0].ends_with(".rec")) recorded.push_back(node.name);
+      continue;
+    }
+    has_logs = true;
+    if (incident.HasLogAt(i, trouble_ns)) continue;
+    text += fmt::format(" The log of {} begins only at {}.", node.name,
+                        ClockText(incident, node.log_begin_ns - node.clock_ahead_ns));
+  }
+  if (has_logs && !recorded.empty())
+    text += fmt::format(" Of {} there is only a recording.", ListText(recorded));
+  return text;
+}
+
+// Whose view is missing. `trouble_ns`: when the first trouble that is told began.
+std::string SourcesText(const Incident& incident, int64_t trouble_ns, size_t width) {
   std::vector<std::string> with, without;
   for (const Incident::Node& node : incident.nodes) {
     (node.sources.empty() ? without : with).push_back(node.name);
@@ -162,6 +184,8 @@ std::string SourcesText(const Incident& incident, size_t width) {
   if (with.empty()) return "Told from CLUSTER NODES alone.\n";
   std::string text = fmt::format("Told from the {} of {}.", KindsText(incident), ListText(with));
   if (!without.empty()) text += fmt::format(" There is no log of {}.", ListText(without));
+  text += LateLogsText(incident, trouble_ns);
+  if (incident.has_gaps) text += " A log lacks lines between others.";
   if (incident.skipped_lines > 0) {
     text += fmt::format(" Skipped: {} line{} that {} not from a log.", incident.skipped_lines,
                         incident.skipped_lines == 1 ? "" : "s",
@@ -323,8 +347,11 @@ struct IncidentJson {
          {"winner", Name(one.winner)},
          {"requested", one.requested},
          {"served", Time(one.served_ns)},
-         {"outage_ms", timed ? JsonText((one.served_ns - one.outage_ns()) / 1'000'000) : nullptr},
-         {"outage_exact", timed && one.begin_known},
+         {"outage_ms", timed ? JsonText((one.served_ns - one.begin.at_ns) / 1'000'000) : nullptr},
+         {"outage_exact", timed && one.begin.basis == net::status::OutageBegin::Basis::kFailure},
+         {"outage_counted_from",
+          TextOrNull(timed ? net::status::kOutageBasisNames.at(static_cast<size_t>(one.begin.basis))
+                           : "")},
          {"data", data},
          {"evidence",
           JsonArray(one.evidence, [this](const Evidence& found) { return Of(found); })}});
@@ -366,6 +393,7 @@ Telling::Telling(const Incident& incident, const TellingOptions& options)
     return one.at_ns > options.to_ns || (end_ns < options.from_ns && !lasts);
   });
   for (Episode& one : episodes_) {
+    if (one.failover != nullptr) one.at_ns = std::min(one.at_ns, one.failover->begin.at_ns);
     if (one.state == Episode::State::kServed && one.data_unknown && one.failover &&
         one.failover->data)
       one.state = Episode::State::kAtRisk;
@@ -414,7 +442,11 @@ std::string Telling::Text() const {
     rest += lines;
   }
   if (!rest.empty()) text += "\nIn detail\n" + rest;
-  text += ReasonsText(text, width) + "\n" + SourcesText(incident_, width) +
+  const auto first = std::ranges::find_if(episodes_, [this](const Episode& one) {
+    return one.at_ns > incident_.begin_ns || one.failover != nullptr;
+  });
+  const int64_t trouble_ns = first == episodes_.end() ? incident_.end_ns : first->at_ns;
+  text += ReasonsText(text, width) + "\n" + SourcesText(incident_, trouble_ns, width) +
           ClocksText(incident_, width);
   if (incident_.events.empty()) return text;
   return text + "\nWhat happened\n" + StoryText(incident_, roles_, options_);

@@ -145,6 +145,7 @@ class LogWriter {
     const std::optional<LogMeaning> said = MeaningOf(text);
     if (!said || said->fact != LogMeaning::Fact::kEvent) return Write(text);
     if (said->kind >= Kind::kBeginsTerm && said->kind <= Kind::kDiscards) return;
+    if (said->kind == Kind::kTimesOutage || said->kind == Kind::kHasNoSlots) return;
     if (release_ == Release::kNorn5) return Write(text);
     const std::string about = Named(said->about.id, at_ns_);
     switch (said->kind) {

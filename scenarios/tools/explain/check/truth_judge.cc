@@ -333,9 +333,13 @@ class TruthJudge {
 
   void JudgeOutage(const Failover& said, size_t primary) {
     if (primary == TrueRun::kNoNode) return;
-    const int64_t from_ns = World(said.outage_ns());
+    using Basis = net::status::OutageBegin::Basis;
+    const int64_t from_ns = World(said.begin.at_ns);
+    // A primary may serve for a heartbeat after its last message, which the text says.
+    const int64_t proved_ns =
+        said.begin.basis == Basis::kLastHeard ? World(said.outage_ns()) : from_ns;
     int64_t served_ns = 0;
-    for (int64_t at_ns = from_ns; at_ns < World(said.served_ns); at_ns += kSampleNs) {
+    for (int64_t at_ns = proved_ns; at_ns < World(said.served_ns); at_ns += kSampleNs) {
       if (Serves(primary, at_ns)) served_ns += kSampleNs;
     }
     if (served_ns > kToleranceNs) {
@@ -344,7 +348,7 @@ class TruthJudge {
     int64_t gone_ns = from_ns;
     while (gone_ns > 0 && IsGone(primary, gone_ns - kSampleNs)) gone_ns -= kSampleNs;
     // It may have served between two pauses for less than a sample.
-    if (said.begin_known && !Serves(primary, from_ns + kLogStepNs) &&
+    if (said.begin.basis != Basis::kFirstSign && !Serves(primary, from_ns + kLogStepNs) &&
         gone_ns + kToleranceNs < from_ns) {
       False("too short", said, "the outage began at " + Clock(gone_ns));
     }
@@ -396,7 +400,7 @@ std::string Signature(const std::vector<Failover>& failovers) {
     text += fmt::format("{} {} {} {} {} {} {} {} {} {} {} {} {} {} [{}] [{}] {}",
                         static_cast<int>(one.outcome), one.primary, one.winner, one.guessed,
                         one.manual, one.failed, one.never_replaced, one.begin_known, one.end_known,
-                        one.lost_ns, one.outage_ns(), one.served_ns, one.until_ns,
+                        one.lost_ns, one.begin.at_ns, one.served_ns, one.until_ns,
                         one.seen_again_ns, fmt::join(one.replicas, " "),
                         fmt::join(std::set(one.unsure.begin(), one.unsure.end()), " "),
                         one.data ? one.data->text : "");

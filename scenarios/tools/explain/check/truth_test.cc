@@ -116,11 +116,14 @@ TEST_F(TruthOfAStory, PlantedMistakesAreFound) {
               HasSubstr("winner: "));
   EXPECT_THAT(Judged([&](Failover& one, Incident&) { one.primary = bystander(one); }),
               HasSubstr("primary: "));
-  EXPECT_THAT(Judged([](Failover& one, Incident&) { one.lost_ns -= kLongNs; }),
+  EXPECT_THAT(Judged([](Failover& one, Incident&) {
+                one.lost_ns -= kLongNs;
+                one.begin.at_ns -= kLongNs;
+              }),
               HasSubstr("too long: "));
   EXPECT_THAT(Judged([](Failover& one, Incident&) {
                 one.lost_ns = one.declared_ns = one.served_ns + kLongNs;
-                one.begin_known = true;
+                one.begin = {one.lost_ns, net::status::OutageBegin::Basis::kFailure};
               }),
               HasSubstr("too short: "));
   EXPECT_THAT(Judged([](Failover& one, Incident&) { one.attempts.back().lost = true; }),
