@@ -12,6 +12,7 @@
 #include "absl/strings/ascii.h"
 #include "absl/strings/str_split.h"
 #include "engine/base/plain_text.h"
+#include "scenarios/tools/serve/test_names.h"
 
 namespace norn::scenarios::suite {
 namespace {
@@ -20,6 +21,7 @@ constexpr size_t kOutputLineBytesMax = 240;
 constexpr size_t kExcerptLines = 14;
 constexpr size_t kLinesAfterError = 4;
 static_assert(kExcerptLines * (kOutputLineBytesMax + 8) <= ProgramError::kExcerptBytesMax);
+static_assert(2 * (kOutputLineBytesMax + 8) <= ProgramError::kFailedTestBytesMax);
 
 // Drops colours, and replaces what a terminal would act on or XML cannot hold.
 std::string PrintableLine(std::string_view rest) {
@@ -69,6 +71,7 @@ using IsHarmless = std::function<bool(const std::string& line)>;
 struct LocatedError {
   std::string_view name;  // "": the output names no error
   size_t line = 0;
+  bool has_known_form = true;
 };
 
 // Returns the first failed assertion, or else the last error: programs also log errors from which they recover.
@@ -96,7 +99,7 @@ LocatedError LocateError(std::span<const std::string> lines, const IsHarmless& i
     if (const std::optional<LocatedError> found = DecisiveError(lines, is_harmless, error_at))
       return *found;
   }
-  return {is_harmless(lines.back()) ? "" : ClientErrorIn(lines.back()), lines.size() - 1};
+  return {is_harmless(lines.back()) ? "" : ClientErrorIn(lines.back()), lines.size() - 1, false};
 }
 
 bool ReportsFailedAssertion(std::span<const std::string> lines, const IsHarmless& is_harmless) {
@@ -106,6 +109,13 @@ bool ReportsFailedAssertion(std::span<const std::string> lines, const IsHarmless
     if (error && error->from_assertion) return true;
   }
   return false;
+}
+
+std::string FailedTestText(std::span<const std::string> lines, const LocatedError& error) {
+  const FailedTest test = error.has_known_form ? TestOfErrorAt(lines, error.line)
+                                               : FirstFailedTest(lines).value_or(FailedTest());
+  const std::string_view separator = test.name.empty() || test.message.empty() ? "" : ": ";
+  return fmt::format("{}{}{}", PrintableLine(test.name), separator, PrintableLine(test.message));
 }
 
 // Sets the excerpt to the lines around `lines[at]`. Of each stack it keeps only the first frame.
@@ -137,6 +147,7 @@ ProgramError ReadProgramError(std::string_view output, int exit_code,
   const LocatedError decisive = LocateError(lines, is_harmless);
   ProgramError error{decisive.name.empty() ? unnamed : std::string(decisive.name), ""};
   error.has_assertion = IsAssertionName(error.name) || ReportsFailedAssertion(lines, is_harmless);
+  error.failed_test = FailedTestText(lines, decisive);
   SetExcerpt(lines, decisive.line, error);
   return error;
 }

@@ -14,6 +14,7 @@ inline constexpr std::string_view kNoEnd = "no end";
 struct ProgramError {
   static constexpr size_t kNameBytesMax = kErrorNameBytesMax;
   static constexpr size_t kExcerptBytesMax = 4000;
+  static constexpr size_t kFailedTestBytesMax = 500;
 
   // The same in each run: a ReportedError::name, kNoEnd, or "exit code 7".
   std::string name;
@@ -23,6 +24,8 @@ struct ProgramError {
   size_t lines_after = 0;
   // Whether any assertion failed, including one that quotes a client's error.
   bool has_assertion = false;
+  // One line, "NAME: MESSAGE", or either part if the output has only that. "": it has neither.
+  std::string failed_test = {};
 
   // Returns the error's line of the excerpt, with at most these numbers of lines before and after it.
   std::string ShortExcerpt(size_t before_max, size_t after_max) const;

@@ -78,11 +78,6 @@ bool HasPhrase(std::string_view text, std::span<const std::string_view> phrases)
                              [&lower](auto phrase) { return lower.find(phrase) != lower.npos; });
 }
 
-// Removes the indentation, and the comment sign of TAP.
-std::string_view Unindented(std::string_view line) {
-  return line.substr(std::min(line.find_first_not_of(" \t#"), line.size()));
-}
-
 std::string_view WithoutErrorPrefixes(std::string_view line) {
   line = Unindented(line);
   if (line.starts_with("Exception in thread \"") && line.find("\" ") != line.npos)
@@ -133,11 +128,6 @@ bool IsCodeFrameLine(std::string_view line) {
   if (line.starts_with('>')) line = Unindented(line.substr(1));
   const size_t digits = std::min(line.find_first_not_of("0123456789"), line.size());
   return digits > 0 && Unindented(line.substr(digits)).starts_with('|');
-}
-
-bool EndsErrorMessage(std::string_view line) {
-  return IsStackFrame(line) || IsCodeFrameLine(line) || line.starts_with("--") ||
-         line.starts_with("==") || line.starts_with("___");
 }
 
 // Returns the lines of the message of the error at `lines[at]`, up to a stack frame, source code or the next section of the report.
@@ -243,6 +233,15 @@ std::string_view ClientErrorIn(std::string_view text) {
 }
 
 bool IsAssertionName(std::string_view name) { return name.starts_with("Assertion"); }
+
+std::string_view Unindented(std::string_view line) {
+  return line.substr(std::min(line.find_first_not_of(" \t#"), line.size()));
+}
+
+bool EndsErrorMessage(std::string_view line) {
+  return IsStackFrame(line) || IsCodeFrameLine(line) || line.starts_with("--") ||
+         line.starts_with("==") || line.starts_with("___");
+}
 
 bool IsStackFrame(std::string_view line) {
   line = Unindented(line);

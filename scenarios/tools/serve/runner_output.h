@@ -39,6 +39,12 @@ std::string_view ClientErrorIn(std::string_view text);
 // Whether the error's name is that of a failed assertion.
 bool IsAssertionName(std::string_view name);
 
+// Removes the indentation, and the comment sign of TAP.
+std::string_view Unindented(std::string_view line);
+
+// Whether the unindented line is a stack frame, source code or the beginning of a report's next section.
+bool EndsErrorMessage(std::string_view line);
+
 // Whether the line is a stack frame of JavaScript, Java or .NET.
 bool IsStackFrame(std::string_view line);
 

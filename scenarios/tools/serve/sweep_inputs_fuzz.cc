@@ -19,6 +19,8 @@ extern "C" int LLVMFuzzerTestOneInput(const uint8_t* data, size_t size) {
   CHECK(error.name.size() <= ProgramError::kNameBytesMax);
   CHECK(error.excerpt.size() <= ProgramError::kExcerptBytesMax);
   CHECK(norn::IsUtf8(error.excerpt));
+  CHECK(error.failed_test.size() <= ProgramError::kFailedTestBytesMax);
+  CHECK(norn::IsUtf8(error.failed_test));
   CHECK(error.excerpt.find(error.ShortExcerpt(2, 2)) != std::string::npos);
 
   const norn::scenarios::SentCommand first[] = {{"", "set", bytes.substr(size / 2)}};

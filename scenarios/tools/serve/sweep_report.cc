@@ -206,8 +206,11 @@ std::string SweepReport::CauseText(const Runs& runs, Detail detail) const {
   const FaultRun& first = *runs.front();
   std::string text = fmt::format("FAILS at command {}, {}: {}\n", first.point.number,
                                  first.point.fault->doc, first.command);
-  if (detail == Detail::kBrief)
-    return text + QuotedOutput(first.error.ShortExcerpt(0, 0)) + AcceptLines(runs);
+  if (!first.error.failed_test.empty()) text += "  failed: " + first.error.failed_test + "\n";
+  if (detail == Detail::kBrief) {
+    if (first.error.failed_test.empty()) text += QuotedOutput(first.error.ShortExcerpt(0, 0));
+    return text + AcceptLines(runs);
+  }
   text += "  " + first.end;
   if (!first.end.starts_with(first.error.name)) text += ", " + first.error.name;
   text += "\n" + QuotedOutput(detail == Detail::kFull

@@ -80,7 +80,7 @@ class SweepReport {
  private:
   using Runs = std::vector<const FaultRun*>;
   enum class Detail : uint8_t {
-    kBrief,  // the error's line and the accept lines
+    kBrief,  // the failed test or else the error's line, and the accept lines
     kShort,  // everything, with a short excerpt
     kFull,
   };

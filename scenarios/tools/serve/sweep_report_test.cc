@@ -168,6 +168,54 @@ TEST(ProgramError, OtherErrorsOfOtherRunnersAreNamed) {
     EXPECT_EQ(ReadProgramError(output, 1, "").name, name) << output;
 }
 
+TEST(ProgramError, HasTheNameAndTheMessageOfTheTestOfEachRunner) {
+  // clang-format off
+  const std::pair<const char*, const char*> cases[] = {
+      {"_____ Lock.test_one _____\n>   helper(2)\n_ _ _ _ _ _\nE   AssertionError: two holders\nE   assert 2 == 1\na.py:2: AssertionError\n",
+       "Lock.test_one: AssertionError: two holders assert 2 == 1"},
+      {"/a.py:2: AssertionError: two holders\n/a.py:8: KeyError: 'job'\n=== short ===\nFAILED a.py::other - KeyError: 'job'\nFAILED a.py::one - AssertionError: two...\n",
+       "a.py::one: /a.py:2: AssertionError: two holders"},
+      {"FAILED a.py::one - assert 2 == 1\n1 failed\n", "a.py::one: assert 2 == 1"},
+      {"FAIL: test_one (a.Lock.test_one)\n---\nTraceback:\n  File \"a.py\"\nAssertionError: two holders\n---\n", "test_one: AssertionError: two holders"},
+      {"not ok 1 - one\n  ---\n  error: 'two holders'\n  code: 'ERR_ASSERTION'\n  name: 'AssertionError'\n", "one: two holders"},
+      {"  not ok 1 - one\n    ---\n    error: |-\n      two holders\n      2 !== 1\n    code: 'ERR_ASSERTION'\nnot ok 1 - suite\n", "one: two holders 2 !== 1"},
+      {"not ok 1 - one\n  ---\n  error: 'no job'\n  code: 'ERR_TEST_FAILURE'\n  ...\n# fail 1\n", "one: no job"},
+      {"✖ one (5.4ms)\n  Error: no job\n      at f (a.js:1:1)\n", "one: Error: no job"},
+      {"  1) locks\n       one:\n      AssertionError: two holders\n      at f (a.js:1:1)\n", "locks one: AssertionError: two holders"},
+      {"  ● locks › one\n    expect(received).toBe(expected)\n    Expected: 1\n    > 1 | f()\n", "locks › one: expect(received).toBe(expected) Expected: 1"},
+      {"  ● one\n    no job\n    > 1 | f()\nTests: 1 failed\n", "one: no job"},
+      {" FAIL  a.js > one\nAssertionError: two holders\n ❯ a.js:1:7\n", "a.js > one: AssertionError: two holders"},
+      {"1) locks one\n  Message:\n    Expected 2 to be 1.\n  Stack:\n", "locks one: Expected 2 to be 1."},
+      {"  ✘ [fail]: one two holders\n  a.js:2\n  Difference (- actual, + expected):\n  - 2\n  › a.js\n", "one two holders: Difference (- actual, + expected): - 2"},
+      {"# one\nok 1 fine\nnot ok 2 two holders\n  ---\n    operator: equal\n    at: f\n", "one: not ok 2 two holders operator: equal"},
+      {"error: expect(received).toBe(expected)\n  at a.js:1\n(fail) one [0.2ms]\n", "one: error: expect(received).toBe(expected)"},
+      {"one => ./a_test.ts:1:6\nerror: AssertionError: two holders\n  at f (a.ts:1)\n", "one: error: AssertionError: two holders"},
+      {"  1) a.js:3:5 › one ────\n    Error: expect(a).toBe(b)\n    at a.js:1\n", "a.js:3:5 › one: Error: expect(a).toBe(b)"},
+      {"--- FAIL: TestOne (0.00s)\n    a_test.go:12: two holders\nFAIL\n", "TestOne: a_test.go:12: two holders"},
+      {"=== RUN   TestOne\n    a_test.go:12: two holders\n--- FAIL: TestOne (0.00s)\n", "TestOne: a_test.go:12: two holders"},
+      {"--- FAIL: TestOne (0.00s)\n    a_test.go:12:\n        \tError Trace:\ta_test.go:12\n        \tError: Not equal:\n        \texpected: 1\n        \tactual: 2\n        \tTest: TestOne\n        \tMessages: two holders\nFAIL\n",
+       "TestOne: a_test.go:12: Error: Not equal: expected: 1 actual: 2 Messages: two holders"},
+      {"thread 'one' (16) panicked at a.rs:2:18:\ntwo holders\nnote: run with `RUST_BACKTRACE=1`\n", "one: two holders"},
+      {"[ERROR] Lock.one -- Time elapsed: 0.1 s <<< FAILURE!\njava.lang.AssertionError: two holders\n\tat A.f(A.java:3)\n", "Lock.one: java.lang.AssertionError: two holders"},
+      {"[ERROR]   Lock.one:12 expected: <1> but was: <2>\n[INFO]\n", "Lock.one: expected: <1> but was: <2>"},
+      {"Lock > one() FAILED\n    java.lang.AssertionError at Lock.java:12\n1 test completed\n", "Lock > one(): java.lang.AssertionError at Lock.java:12"},
+      {"  1) Lock one\n     Failure/Error: expect(n).to eq(1)\n       expected: 1\n     # ./a_spec.rb:3\n", "Lock one: Failure/Error: expect(n).to eq(1) expected: 1"},
+      {"  1) Failure:\nLock#test_one [a.rb:5]:\ntwo holders\n1 runs, 1 assertions\n", "Lock#test_one: two holders"},
+      {"1) Lock::testOne\ntwo holders\nFailed asserting that 2 is 1.\n/a.php:9\n", "Lock::testOne: two holders Failed asserting that 2 is 1."},
+      {"  Failed One [12 ms]\n  Error Message:\n     two holders\n  Expected: 1\n  But was:  2\n  Stack Trace:\n", "One: two holders Expected: 1 But was: 2"},
+      {"  1) test one (Lock)\n     a.exs:4\n     Assertion with == failed\n     stacktrace:\n", "test one (Lock): a.exs:4 Assertion with == failed"},
+      {"[ RUN      ] Lock.One\na.cc:9: Failure\ntwo holders\n[  FAILED  ] Lock.One\n", "Lock.One: a.cc:9: Failure two holders"},
+      {"------------------------\none\n------------------------\na.cc:3\na.cc:4: FAILED:\n  CHECK( n == 1 )\n=====\n", "one: a.cc:4: FAILED: CHECK( n == 1 )"},
+      {"#   Failed test 'one'\n#   at a.t line 1.\n#          got: '2'\n1..1\n", "one: at a.t line 1. got: '2'"},
+      // A program without a runner has no name, and its last line may be no message.
+      {"Traceback:\n  File \"a.py\"\nKeyError: 'job'\nclosing\n", "KeyError: 'job'"},
+      {"closing\n", ""},
+  };
+  // clang-format on
+  for (const auto& [output, test] : cases)
+    EXPECT_EQ(ReadProgramError(output, 1, "").failed_test, test) << output;
+}
+
 TEST(ProgramError, AStackDoesNotDisplaceTheMessage) {
   std::string output = "start\n1) a lock\nUncaught AssertionError: two holders\n";
   for (int i = 0; i < 20; ++i) output += "  at f (a.js:" + std::to_string(i) + ")\n";
@@ -255,6 +303,17 @@ TEST(SweepReport, TheSummaryFitsAScreenAndCountsTheRest) {
   EXPECT_THAT(SummaryOf(report),
               HasSubstr("Not shown: 35 more causes, 35 with a failed assertion\n"));
   EXPECT_THAT(report.Text(), HasSubstr("accept: lost write | SET 40 | AssertionError\n"));
+}
+
+TEST(SweepReport, TheSummaryNamesTheTestOfEachCause) {
+  SweepReport report({}, &FaultPoint::Text);
+  for (const std::string key : {"a", "b", "c", "d"}) {
+    FaultRun run = FailedAt("1:lose-write", key.c_str(), "AssertionError");
+    run.error.failed_test = "test_" + key + ": it is gone";
+    report.Add(run);
+  }
+  for (const std::string key : {"a", "b", "c", "d"})
+    EXPECT_THAT(SummaryOf(report), HasSubstr("  failed: test_" + key + ": it is gone\n"));
 }
 
 TEST(SweepReport, ACompleteSummaryNeedsNoDetails) {

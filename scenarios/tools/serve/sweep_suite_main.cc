@@ -56,6 +56,7 @@ struct PackedRun {
   FixedText<ProgramError::kExcerptBytesMax> excerpt;
   size_t lines_after_error;
   bool has_assertion;
+  FixedText<ProgramError::kFailedTestBytesMax> failed_test;
   FixedText<600> problem;  // why there was no run
 };
 
@@ -303,6 +304,7 @@ class SuiteSweeper {
     packed.excerpt.Set(error.excerpt);
     packed.lines_after_error = error.lines_after;
     packed.has_assertion = error.has_assertion;
+    packed.failed_test.Set(error.failed_test);
     return packed;
   }
 
@@ -319,7 +321,7 @@ class SuiteSweeper {
     }
     if (run.error.Get() == kNoEnd) hung_.insert(HangGroup(point));
     const ProgramError error{run.error.Get(), run.excerpt.Get(), run.lines_after_error,
-                             run.has_assertion};
+                             run.has_assertion, run.failed_test.Get()};
     const FaultRun unpacked{point, run.result,   run.command.Get(), run.pattern.Get(),
                             error, run.end.Get()};
     // A sweep that is interrupted prints no report.
