@@ -10,13 +10,21 @@ FLAGS = ["--headless=new", "--no-sandbox", "--disable-gpu", "--window-size=1280,
 
 
 class Browser:
-    def __init__(self, url: str, profile: str) -> None:
+    def __init__(self, url: str, profile: str, width: int | None = None, is_dark: bool = False) -> None:
+        """`width` is that of a phone's screen, whose scroll bars take no room."""
         argv = ["bash", "-c", 'exec timeout 300 chromium "$@" 3<&0 4>&1 >/dev/null 2>&1', "-", *FLAGS, f"--user-data-dir={profile}", "about:blank"]
         self._process = subprocess.Popen(argv, stdin=subprocess.PIPE, stdout=subprocess.PIPE, bufsize=0)
         self._unread = b""
         self._session: dict[str, str] = {}
-        target = self._call("Target.createTarget", url=url)
+        target = self._call("Target.createTarget", url="about:blank")
         self._session = self._call("Target.attachToTarget", **target, flatten=True)
+        if width is not None:
+            self._call("Emulation.setDeviceMetricsOverride", width=width, height=844, deviceScaleFactor=1, mobile=True)
+        self.set_dark(is_dark)
+        self._call("Page.navigate", url=url)
+
+    def set_dark(self, is_dark: bool) -> None:
+        self._call("Emulation.setEmulatedMedia", features=[{"name": "prefers-color-scheme", "value": "dark" if is_dark else "light"}])
 
     def _call(self, method: str, **params: object) -> Any:
         assert self._process.stdin and self._process.stdout
@@ -32,14 +40,14 @@ class Browser:
 
     def evaluate(self, script: str) -> Any:
         """None if the script fails."""
-        return self._call("Runtime.evaluate", expression=script).get("result", {}).get("value")
+        return self._call("Runtime.evaluate", expression=script, returnByValue=True).get("result", {}).get("value")
 
     def text(self, selector: str) -> str:
         return str(self.evaluate(f"document.querySelector({selector!r}).textContent"))
 
     def screenshot(self, path: str) -> None:
         with open(path, "wb") as file:
-            file.write(base64.b64decode(self._call("Page.captureScreenshot")["data"]))
+            file.write(base64.b64decode(self._call("Page.captureScreenshot", captureBeyondViewport=True)["data"]))
 
     def close(self) -> None:
         self._process.terminate()
