@@ -233,7 +233,8 @@ def incident_opens(out):
     if run.returncode != 0:
         return [f"explain ended with {run.returncode}"]
     document, complaints = opened(page)
-    problems = problems_of(document, complaints, ["slots of 7101", *(str(port) for port in range(7101, 7108))])
+    # These logs end with the shutdown of all nodes.
+    problems = problems_of(document, complaints, ["whole cluster", "slots of 7101", *(str(port) for port in range(7101, 7108))])
     for layer in ("request", "grant", "fail"):
         if not document.attributes("path", layer):
             problems.append(f"no arrow of kind {layer}")

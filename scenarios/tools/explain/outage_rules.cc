@@ -176,13 +176,15 @@ Found NodeTimesIt(const Scene& s) {
   };
   const Event* best = nullptr;
   for (const Event& line :
-       s.incident.Between(s.one.served_ns - kClockNs, s.one.served_ns + kNewsNs)) {
+       s.incident.Between(s.one.served_ns - kClockNs, s.one.served_ns + kSoonNs)) {
     if (About(s.one.winner, Kind::kTimesOutage)(line) &&
         (s.one.epoch == 0 || line.epoch == s.one.epoch) &&
         (best == nullptr || rank(line) < rank(*best)))
       best = &line;
   }
-  return CountsBack(best);
+  if (best == nullptr || !s.one.end_known) return CountsBack(best);
+  // The line is written a moment after the election at which its outage ends.
+  return Found::At(s.one.served_ns - best->amount * 1'000'000, kNoNode, best);
 }
 
 // Takes the verdict of the node that heard the primary last. A connection that was closed is a better sign than silence.
