@@ -9,6 +9,7 @@
 #include <rapidjson/writer.h>
 
 #include "engine/base/one_line.h"
+#include "engine/base/plain_text.h"
 #ifdef __clang__
 #pragma clang attribute pop
 #endif
@@ -37,12 +38,12 @@ class JsonWriter {
 
   void String(std::string_view text) {
     std::string shown;
-    for (const char c : text) {
-      if (c == '\n' || (c >= ' ' && c <= '~')) {
-        shown += c;
-      } else {
-        shown += fmt::format("\\x{:02x}", static_cast<uint8_t>(c));
-      }
+    while (!text.empty()) {
+      const size_t bytes = Utf8CharacterBytes(text);
+      const bool is_kept = text[0] == '\n' || (bytes > 0 && LeadingControlBytes(text) == 0);
+      if (is_kept) shown += text.substr(0, bytes);
+      if (!is_kept) shown += fmt::format("\\x{:02x}", static_cast<uint8_t>(text[0]));
+      text.remove_prefix(is_kept ? bytes : 1);
     }
     writer_.String(shown.data(), static_cast<rapidjson::SizeType>(shown.size()));
   }

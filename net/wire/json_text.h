@@ -1,8 +1,8 @@
 #pragma once
 // Writes JSON with RapidJSON:  JsonObject({{"seed", 7}, {"zones", JsonArray(zones)}}).text()
 //
-// The result may stand inside a <script> of an HTML page: it never holds <, > or &. In a string, a byte that is neither printable ASCII
-// nor a newline becomes the four characters \xNN. The only whitespace is a line break between the objects or arrays of an array.
+// The result may stand inside a <script> of an HTML page: it never holds <, > or &. In a string, each byte of invalid UTF-8 or of a control
+// character but the newline becomes the four characters \xNN. The only whitespace is a line break between the objects or arrays of an array.
 
 #include <concepts>
 #include <cstddef>

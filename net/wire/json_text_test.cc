@@ -31,10 +31,11 @@ TEST(JsonOutput, OnlyObjectsAndArraysOfAnArrayBeginALine) {
   EXPECT_EQ(JsonArray({JsonArray({1, 2}), JsonArray({})}).text(), "[[1,2],\n[]]");
 }
 
-TEST(JsonOutput, BytesOutsidePrintableAsciiAreShownInHex) {
+TEST(JsonOutput, ControlCharactersAndInvalidUtf8AreShownInHex) {
   EXPECT_EQ(JsonText("a\"b\\c\n/~").text(), R"("a\"b\\c\n/~")");
   EXPECT_EQ(JsonText(std::string_view("\x00\xff", 2)).text(), R"("\\x00\\xff")");
-  EXPECT_EQ(JsonText("\t\r\x7f\xc3\xa9").text(), R"("\\x09\\x0d\\x7f\\xc3\\xa9")");
+  EXPECT_EQ(JsonText("\t\r\x7f\xc2\x9b\xc3").text(), R"("\\x09\\x0d\\x7f\\xc2\\x9b\\xc3")");
+  EXPECT_EQ(JsonText("Zürich-東\u2028").text(), R"("Zürich-東\\xe2\\x80\\xa8")");
   EXPECT_EQ(JsonObject({{"\xff", 1}}).text(), R"({"\\xff":1})");
 }
 
