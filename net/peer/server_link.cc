@@ -15,6 +15,21 @@ namespace {
 
 constexpr Duration kServerRepliesWithin = Duration::Seconds(20);
 
+// Returns an error if the reply is one with which a server closes a new connection, whatever the command was.
+absl::Status RefusalOfConnection(std::string_view address, const Reply& reply) {
+  if (!reply.IsError()) return absl::OkStatus();
+  const std::string_view text = reply.text;
+  if (text.starts_with("DENIED")) {
+    return absl::PermissionDeniedError(
+        fmt::format("{}: it is in protected mode, and admits only its own machine", address));
+  }
+  if (text.starts_with("ERR max number of clients"))
+    return absl::ResourceExhaustedError(fmt::format("{}: it has reached maxclients", address));
+  if (text.starts_with("OOM") && text.ends_with("for another client"))
+    return absl::ResourceExhaustedError(fmt::format("{}: it has no memory for a client", address));
+  return absl::OkStatus();
+}
+
 }  // namespace
 
 InfoFields ParseInfoFields(const std::string& text) {
@@ -37,10 +52,11 @@ absl::StatusOr<ServerLink> ServerLink::Open(env::Env& env, const Dialer& dialer,
                        std::ranges::count(dialer.named_addresses, link.address()) == 0;
   if (!link.defers_login_) link.LogIn();
   const Reply pong = link.Ask({"PING"});
-  if (!link.status().ok()) {
+  if (absl::IsUnavailable(link.status())) {
     return absl::UnavailableError(
         fmt::format("{} does not answer. For TLS, give --tls", link.address()));
   }
+  if (!link.status().ok()) return link.status();
   if (!pong.text.starts_with("NOAUTH")) return link;
   return absl::UnauthenticatedError(fmt::format(
       "{} {}. Set VALKEYCLI_AUTH or give -a, with --user for an ACL user", link.address(),
@@ -95,9 +111,10 @@ std::vector<Reply> ServerLink::Exchange(const std::vector<Command>& commands) {
   while (replies.size() < commands.size()) {
     std::optional<Reply> reply = client_.connected() ? client_.Read(deadline()) : std::nullopt;
     if (!reply) {
-      status_ = absl::UnavailableError(fmt::format("{} does not answer", address_));
+      status_.Update(absl::UnavailableError(fmt::format("{} does not answer", address_)));
       reply = Reply{.type = ReplyType::kError, .text = "no reply", .elements = {}};
     }
+    status_.Update(RefusalOfConnection(address_, *reply));
     replies.push_back(*std::move(reply));
   }
   return replies;

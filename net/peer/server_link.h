@@ -37,6 +37,7 @@ class ServerLink {
   using Command = std::vector<std::string_view>;
 
   // The dialer must outlive the link. Errors name the address, and never a password. No call waits beyond `until`.
+  // ResourceExhausted: the server has no room for another client. PermissionDenied: it is in protected mode.
   static absl::StatusOr<ServerLink> Open(env::Env& env, const Dialer& dialer, std::string address,
                                          Instant until = Instant::Never());
 
