@@ -30,7 +30,7 @@ struct Readiness {
   bool shutting_down = false;
   std::string replication = {};    // the lines of INFO replication
   std::string cluster = {};        // of CLUSTER INFO; empty: the node is in no cluster
-  std::string cut_off_owner = {};  // the name of an owner that this proxy alone does not reach
+  std::string cut_off_owner = {};  // an owner of slots that this node's endpoint cannot reach
   // Only for WhyNotInStep:
   int64_t joins_set_below = 0;  // a replica joins an in-sync set that has fewer replicas than this
   bool awaits_role = false;     // it has none, and a shard may need it
@@ -40,7 +40,7 @@ struct Readiness {
 };
 
 // Why clients should not be sent to this node now, one reason a line; empty: it is ready. A node is ready once its data is loaded, its
-// indexes answer, its primary, if it has one, is followed, and its cluster serves.
+// indexes answer, its primary, if it has one, is followed, its cluster serves, and its endpoint reaches the owners of slots.
 std::string WhyNotReady(const Readiness& node);
 
 // The same for an orchestrator, which stops the next node once this one is in step. It does not ask whether other shards serve, but

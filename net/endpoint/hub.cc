@@ -14,7 +14,6 @@ namespace {
 constexpr Duration kDialPause = Duration::Millis(50);
 // Then an older node is asked again: it may have been upgraded.
 constexpr Duration kOlderFor = Duration::Seconds(10);
-constexpr int64_t kCutOffMillisMin = 2000;
 
 }  // namespace
 
@@ -100,7 +99,9 @@ void Hub::Tick() {
 // Commands that fail at once open no link, so only these links can show that an outage is over.
 void Hub::WatchOwners() {
   const Instant now = state_.env.clock().Now();
-  const bool probes_all = is_first_ && state_.options().endpoint_only;
+  const config::Options& options = state_.options();
+  const bool probes_all = is_first_ && (options.endpoint_only || options.endpoint_port != 0 ||
+                                        options.endpoint_read_port != 0);
   for (const MapNode* owner : map_->shards()) {
     if (owner->id == map_->self()) continue;
     const Link* const link = UpLink(owner->id);
@@ -135,18 +136,6 @@ void Hub::NoteUnreachable(const NodeId& node) {
   const MapNode* const owner = map_->Find(node);
   if (owner == nullptr || owner->slots.empty()) return;
   outages_.OnUnreachable(*owner, state_.env.clock().Now());
-}
-
-// The cluster declares a node failed within two node timeouts, if the other nodes miss it too.
-NodeId Hub::CutOffOwner() const {
-  const int64_t node_timeout_ms = config::LongNodeTimeout(state_.options()).millis();
-  const Duration wait = Duration::Millis(std::max(2 * node_timeout_ms, kCutOffMillisMin));
-  for (const MapNode* owner : map_->shards()) {
-    const std::optional<Instant> since = outages_.SilentSince(owner->id);
-    if (!since || owner->health == cluster::Health::kFailed) continue;
-    if (state_.env.clock().Now() - *since >= wait) return owner->id;
-  }
-  return {};
 }
 
 // Only its link tells a replica's zone, and whether it has data.

@@ -91,12 +91,10 @@ class Hub {
   std::shared_ptr<Link> LinkTo(const NodeId& node, const Context& plain);
   // Tells whether the cluster has declared the node failed or its outage is no longer waited for, and no link shows otherwise.
   bool IsDown(const MapNode& node) const;
+  // The hub of executor 0 keeps a link to every owner while the node has an endpoint, so it knows of outages that no client has met.
   Outages& outages() { return outages_; }
   // A link to the node has not come up.
   void NoteUnreachable(const NodeId& node);
-  // Returns an owner that this node has long failed to reach, though the cluster has not declared it failed; empty: there is none.
-  // Covers all owners only on executor 0 of an endpoint-only node.
-  NodeId CutOffOwner() const;
   // Returns the replica of `primary` to read from, or else `primary`. `spread` differs between clients. A replica that does not
   // replicate is chosen only while its primary is away.
   const MapNode& ReaderOf(const MapNode& primary, uint64_t spread, bool primary_is_away) const;

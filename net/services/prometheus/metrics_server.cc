@@ -4,6 +4,7 @@
 
 #include <algorithm>
 #include <new>
+#include <span>
 #include <utility>
 
 #include "absl/cleanup/cleanup.h"
@@ -11,6 +12,7 @@
 #include "engine/base/status.h"
 #include "engine/cluster/view/forming.h"
 #include "engine/command/shared_config_control.h"
+#include "engine/config/node_timeout.h"
 #include "engine/config/words.h"
 #include "engine/exec/indexes/index_service.h"
 #include "engine/fiber/spawn.h"
@@ -31,6 +33,7 @@ constexpr size_t kIdleConnectionsMax = 512;
 constexpr size_t kScrapesMax = 32;
 constexpr Duration kRequestTime = Duration::Seconds(5);
 constexpr Duration kReplyTime = Duration::Seconds(10);
+constexpr Duration kUnreachedMin = Duration::Seconds(2);
 
 constexpr std::string_view kPrometheusType = "text/plain; version=0.0.4; charset=utf-8";
 constexpr std::string_view kOpenMetricsType =
@@ -39,6 +42,14 @@ constexpr std::string_view kOpenMetricsType =
 // A primary that only cannot vote still serves, and must stay in the Service.
 bool HasUnfitDisk(const cluster::ClusterNode& self) {
   return self.data.disk_stalled || (self.data.cannot_save && !self.owns_slots());
+}
+
+// Returns the name of an owner that the cluster has not declared failed, so that other endpoints may reach it; "": there is none.
+std::string NameOfLiveOwner(std::span<const endpoint::MapNode* const> owners) {
+  const auto live = std::ranges::find_if(owners, [](const endpoint::MapNode* owner) {
+    return owner->health != cluster::Health::kFailed;
+  });
+  return live == owners.end() ? "" : (*live)->id.short_name();
 }
 
 }  // namespace
@@ -164,7 +175,7 @@ HttpConnection MetricsServer::Greet(const std::shared_ptr<env::Stream>& transpor
 
 void MetricsServer::Serve(const std::shared_ptr<env::Stream>& transport) {
   env::Env& env = node_.env();
-  std::optional<Idle> idle(std::in_place, *this, transport);
+  auto idle = std::make_unique<Idle>(*this, transport);
   const Instant began = env.clock().Now();
   HttpConnection connection = Greet(transport, began + kRequestTime);
   if (connection.stream == nullptr) return;
@@ -175,7 +186,7 @@ void MetricsServer::Serve(const std::shared_ptr<env::Stream>& transport) {
   if (!ReadHttpHead(connection.stream, greeted + kRequestTime, head)) return;
   idle.reset();
   const std::optional<HttpResponse> response = Answer(head, connection);
-  idle.emplace(*this, transport);
+  idle = std::make_unique<Idle>(*this, transport);
   env::Stream& stream = *connection.stream;
   if (response) {
     std::string text = response->Head();
@@ -210,13 +221,14 @@ std::optional<HttpResponse> MetricsServer::Answer(std::string_view head,
     return HttpResponse{.status = 405, .body = "GET only\n"};
   }
   if (path == "/health") return HttpResponse{.body = "ok\n"};
-  if (path == "/ready") return Probe(WhyNotReady);
+  if (path == "/ready") return Ready();
   if (path == "/in-step") return ProbeInStep();
   if (path == "/metrics") return Scrape(*request);
   return HttpResponse{.status = 404, .body = "/metrics, /health, /ready and /in-step are here\n"};
 }
 
-HttpResponse MetricsServer::Probe(std::string (*why_not)(const Readiness&)) {
+HttpResponse MetricsServer::Probe(std::string (*why_not)(const Readiness&),
+                                  std::string cut_off_owner) {
   SharedConfigControl* const spread = node_.shared_config();
   const config::Options& options = node_.state(0).options();
   const int64_t target =
@@ -232,26 +244,53 @@ HttpResponse MetricsServer::Probe(std::string (*why_not)(const Readiness&)) {
       .shutting_down = node_.IsShuttingDown(),
       .replication = node_.replication().View().info,
       .cluster = ClusterInfo(),
-      .cut_off_owner = CutOffOwner(),
+      .cut_off_owner = std::move(cut_off_owner),
       .joins_set_below = options.sync_eligible ? target : 0,
       .awaits_vote = AwaitsVote(),
       .indispensable_next = IndispensableNext()};
+  if (cluster_ != nullptr && why_not == WhyNotReady)
+    readiness.cluster += cluster_->Info();  // the votes and the lease
   for (const auto& service : services_) service->AddToReadiness(readiness);
   const std::string reasons = why_not(readiness);
   if (reasons.empty()) return {.body = "ready\n"};
   return {.status = 503, .body = reasons};
 }
 
+// One failed shard of several does not fail this probe, or a load balancer would have no endpoint left for the other shards.
+HttpResponse MetricsServer::Ready() {
+  const std::vector<const endpoint::MapNode*> unreached = UnreachedOwners();
+  const bool reaches_none = !unreached.empty() && unreached.size() == hub_->map().shards().size();
+  return Probe(WhyNotReady,
+               reaches_none ? unreached[0]->id.short_name() : NameOfLiveOwner(unreached));
+}
+
+// Forwarding is all that a proxy does. A data node is in step whether or not it reaches other shards.
 HttpResponse MetricsServer::ProbeInStep() {
-  HttpResponse response = Probe(WhyNotInStep);
+  const bool is_proxy = node_.state(0).options().endpoint_only;
+  HttpResponse response = Probe(WhyNotInStep, is_proxy ? NameOfLiveOwner(UnreachedOwners()) : "");
   was_in_step_ |= response.status == HttpResponse().status;
   return response;
 }
 
-std::string MetricsServer::CutOffOwner() const {
-  if (cluster_ == nullptr || !node_.state(0).options().endpoint_only) return "";
-  const cluster::NodeId owner = hub_->CutOffOwner();
-  return owner.empty() ? "" : owner.short_name();
+// An owner that all nodes miss is replaced or declared failed within two node timeouts. Failing a probe earlier would fail it at all
+// endpoints during each failover. A busy owner is waited for longer, by the cluster too.
+std::vector<const endpoint::MapNode*> MetricsServer::UnreachedOwners() const {
+  std::vector<const endpoint::MapNode*> unreached;
+  if (cluster_ == nullptr) return unreached;
+  const config::Options& options = node_.state(0).options();
+  const Duration long_timeout = config::LongNodeTimeout(options);
+  const Duration timeout = config::HasShortNodeTimeout(options)
+                               ? Duration::Millis(config::kShortNodeTimeoutMs)
+                               : long_timeout;
+  const Instant now = node_.env().clock().Now();
+  for (const endpoint::MapNode* const owner : hub_->map().shards()) {
+    const std::optional<Instant> since = hub_->outages().SilentSince(owner->id);
+    if (!since) continue;
+    const bool is_busy = cluster_->started_member()->detector().IsBusy(owner->id, now);
+    if (now - *since >= std::max((is_busy ? long_timeout : timeout) * 2, kUnreachedMin))
+      unreached.push_back(owner);
+  }
+  return unreached;
 }
 
 // Only until this node has been in step once, like IndispensableNext.

@@ -21,6 +21,7 @@
 #include "engine/env/env.h"
 #include "engine/metrics/node_metrics.h"
 #include "engine/node/node.h"
+#include "net/endpoint/cluster_map.h"
 #include "net/services/prometheus/prometheus_storage.h"
 #include "net/services/service.h"
 #include "net/wire/address_text.h"
@@ -53,7 +54,7 @@ class MetricsServer final : public Service {
   // Listens where `options` say and nowhere else. After an error, which names the address, it keeps the previous addresses.
   // Parks.
   absl::Status Listen(const config::Options& options);
-  HttpResponse Ready() { return Probe(WhyNotReady); }
+  HttpResponse Ready();
   absl::Status Open(const std::vector<BindAddress>& places);
   void AcceptLoop(std::shared_ptr<env::Listener> listener);
   void CloseOldestIdle();
@@ -63,10 +64,11 @@ class MetricsServer final : public Service {
   HttpConnection Greet(const std::shared_ptr<env::Stream>& transport, Instant deadline);
   // Returns nullopt if the response is sent already.
   std::optional<HttpResponse> Answer(std::string_view head, HttpConnection& connection);
-  HttpResponse Probe(std::string (*why_not)(const Readiness&));
+  HttpResponse Probe(std::string (*why_not)(const Readiness&), std::string cut_off_owner);
   HttpResponse Scrape(const HttpRequest& request);
   HttpResponse ProbeInStep();
-  std::string CutOffOwner() const;
+  // Returns the owners of slots to which the endpoint has long had no working link.
+  std::vector<const endpoint::MapNode*> UnreachedOwners() const;
   bool AwaitsVote() const;
   std::string IndispensableNext() const;
   std::string ClusterInfo();
@@ -86,8 +88,8 @@ class MetricsServer final : public Service {
   size_t scrapes_ = 0;
   bool started_ = false;
   bool was_in_step_ = false;
-  ClusterView* cluster_ = nullptr;      // own_cluster_, once it has started
-  const endpoint::Hub* hub_ = nullptr;  // executor 0's
+  ClusterView* cluster_ = nullptr;  // own_cluster_, once it has started
+  endpoint::Hub* hub_ = nullptr;    // executor 0's
 };
 
 }  // namespace norn::net
