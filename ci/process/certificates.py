@@ -19,7 +19,7 @@ class Certificates:
         self.folder = folder
         os.makedirs(folder, exist_ok=True)
         self._key("ca")
-        openssl("req", "-x509", "-new", "-key", "ca.key", "-subj", "/CN=a CA for tests", "-days", "2", "-out", "ca.crt", folder=folder)
+        openssl("req", "-x509", "-new", "-key", "ca.key", "-subj", "/CN=a CA for tests", "-days", "365", "-out", "ca.crt", folder=folder)
 
     def path(self, name: str) -> str:
         return os.path.join(self.folder, name)
@@ -27,7 +27,7 @@ class Certificates:
     def _key(self, name: str) -> None:
         openssl("genpkey", "-algorithm", "EC", "-pkeyopt", "ec_paramgen_curve:P-256", "-out", f"{name}.key", folder=self.folder)
 
-    def make(self, name: str, common_name: Optional[str] = None, uri: Optional[str] = None, days: int = 2) -> None:
+    def make(self, name: str, common_name: Optional[str] = None, uri: Optional[str] = None, days: int = 365) -> None:
         """A new key and certificate, also where there were some of that name; days: -1: it has expired."""
         self._key(name)
         with open(self.path(f"{name}.ext"), "w", encoding="utf-8") as out:

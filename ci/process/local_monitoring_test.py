@@ -19,7 +19,7 @@ class LocalMonitoring(LocalCase):
         parent.await_rest(1)
         self.assertEqual(parent.ask("SET", "cache:large", "x" * 2_000_000), "OK")
         with open(os.path.join(ROOT, "server/package/norn.alerts.yaml"), encoding="utf-8") as file:
-            asked = {*re.findall(r"\bnorn_[a-z_]+", file.read()), "norn_key_prefix_keys"}
+            asked = {*re.findall(r"\bnorn_(?!tls_|standby_)[a-z_]+", file.read()), "norn_key_prefix_keys"}  # those: metrics_test.py
 
         def missing():
             found = samples(get(port, "/metrics")[2])

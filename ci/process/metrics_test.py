@@ -5,10 +5,12 @@ import os
 import re
 import unittest
 
+from certificates import Certificates
 from cluster import ClusterCase
 from harness import HOST, ROOT, Server, free_port, wait_for
 from prometheus_client.openmetrics.parser import text_string_to_metric_families as parse_open
 from prometheus_client.parser import text_string_to_metric_families as parse
+from reference.sources import rare_metrics
 
 OPEN = "application/openmetrics-text; version=1.0.0"
 
@@ -87,7 +89,12 @@ class DashboardAndAlerts(ClusterCase):
         self.assertEqual(servers[0].ask("SET", "cache:{b}", "x" * 2_000_000), "OK")
         wait_for(lambda: "norn_key_prefix_keys" in get(ports[0], "/metrics")[2], "a scrape has the key's prefix")
         servers[0].ask("GET")  # an error
+        certificates = Certificates(self.path("tls"))
+        certificates.make("node")
+        ports.append(free_port())
+        self.start({**certificates.flags("node", free_port()), "metrics-port": str(ports[-1])})
         there = {name for port in ports for name, *_ in samples(get(port, "/metrics")[2])}
+        there |= {name for name in rare_metrics() if name.startswith("norn_standby_")}
         for name in ("norn.dashboard.json", "norn.alerts.yaml"):
             with open(os.path.join(ROOT, "server/package", name), encoding="utf-8") as file:
                 asked = set(re.findall(r"\bnorn_(?!local_)[a-z_]+", file.read()))  # those: local_monitoring_test.py

@@ -150,6 +150,8 @@ constexpr MetricRow kRows[] = {
     {"master_link_status", "norn_primary_link_up", kGauge, "On replicas, 1: connected to the primary."},
     {"master_last_io_seconds_ago", "norn_primary_last_contact_seconds", kGauge, "On replicas: time since the primary was last heard of; -1: not connected."},
     {"master_sync_in_progress", "norn_primary_sync_in_progress", kGauge, "On replicas, 1: a full copy is being fetched."},
+    {"standby_lag_seconds", "norn_standby_lag_seconds", kGauge, "On a standby: how far it is behind its source; -1: unknown."},
+    {"standby_lag_bytes", "norn_standby_lag_bytes", kGauge, "On a standby: what it is known to lack of its source's writes; -1: unknown."},
     {"sync_writes_refused", "norn_sync_writes_refused", kGauge, "1: synchronous replication keeps this primary from taking writes."},
     {"sync_member", "norn_sync_member", kGauge, "1: this node is in its shard's in-sync set."},
     {"sync_replicas", "norn_sync_replicas", kGauge, "Replicas in the shard's in-sync set that are up."},
@@ -272,6 +274,21 @@ Fields FieldsOf(std::string_view text) {
 bool Says(const Fields& fields, std::string_view name, std::string_view value) {
   const auto found = fields.find(name);
   return found != fields.end() && found->second == value;
+}
+
+std::string_view TextOf(const Fields& fields, std::string_view name) {
+  const auto found = fields.find(name);
+  return found == fields.end() ? std::string_view() : found->second;
+}
+
+// Voters whose disks are full still answer, so cluster_state stays ok without their votes. Only a primary can tell that it serves anyway.
+bool NeedsLostVotes(const Fields& cluster, const Fields& replication) {
+  if (ParseInt64(TextOf(cluster, "cluster_votes_reachable")) >=
+      ParseInt64(TextOf(cluster, "cluster_votes_needed")))
+    return false;
+  return !Says(replication, "role", "master") || Says(cluster, "cluster_witness", "1") ||
+         Says(cluster, "cluster_lease_milliseconds", "0") ||
+         Says(replication, "sync_writes_refused", "1");
 }
 
 // The reasons that both probes have, around those of one.
@@ -457,45 +474,80 @@ Fields PartsOf(std::string_view line) {
   return parts;
 }
 
-struct ReplicaLag {
+// A figure of one replica, standby or certificate of a node.
+struct LabelledSample {
   std::string_view node;
-  std::string name;
-  double lag_s;
-  double behind_bytes;
+  std::string label;
+  double value;
 };
 
-void FindReplicas(std::string_view node, const Fields& fields, std::vector<ReplicaLag>& replicas) {
-  const double offset =
-      ValueOf(fields.contains("master_repl_offset") ? fields.at("master_repl_offset")
-                                                    : std::string_view("0"))
-          .value_or(0);
-  for (const auto& [name, line] : fields) {
-    if (!name.starts_with("slave") || !line.starts_with("ip=")) continue;
-    const Fields parts = PartsOf(line);
-    const auto part = [&](std::string_view key) {
-      const auto found = parts.find(key);
-      return found == parts.end() ? std::string_view() : found->second;
-    };
-    replicas.push_back({node, fmt::format("{}:{}", part("ip"), part("port")),
-                        ValueOf(part("lag")).value_or(0),
-                        std::max(0.0, offset - ValueOf(part("offset")).value_or(0))});
+// Adds a gauge, unless it has no samples.
+void AddLabelled(std::string_view name, std::string_view help, std::string_view label,
+                 std::span<const LabelledSample> samples, Exposition& out) {
+  if (!samples.empty()) out.Family(name, kGauge, help);
+  for (const LabelledSample& one : samples) {
+    one.node.empty() ? out.Sample(one.value, {{label, one.label}})
+                     : out.Sample(one.value, {{"node", one.node}, {label, one.label}});
   }
 }
 
+double NumberOf(const Fields& fields, std::string_view name, double otherwise = 0) {
+  return ValueOf(TextOf(fields, name)).value_or(otherwise);
+}
+
 void AddReplicas(std::span<const NodeFields> nodes, Exposition& out) {
-  std::vector<ReplicaLag> replicas;
-  for (const auto& [node, fields] : nodes) FindReplicas(node, fields, replicas);
-  if (replicas.empty()) return;
-  const auto add = [&](double ReplicaLag::*value) {
-    for (const ReplicaLag& one : replicas) {
-      one.node.empty() ? out.Sample(one.*value, {{"replica", one.name}})
-                       : out.Sample(one.*value, {{"node", one.node}, {"replica", one.name}});
+  std::vector<LabelledSample> lags_s;
+  std::vector<LabelledSample> lags_bytes;
+  for (const auto& [node, fields] : nodes) {
+    for (const auto& [name, line] : fields) {
+      if (!name.starts_with("slave") || !line.starts_with("ip=")) continue;
+      const Fields parts = PartsOf(line);
+      const std::string replica = fmt::format("{}:{}", TextOf(parts, "ip"), TextOf(parts, "port"));
+      const double behind = NumberOf(fields, "master_repl_offset") - NumberOf(parts, "offset");
+      lags_s.push_back({node, replica, NumberOf(parts, "lag")});
+      lags_bytes.push_back({node, replica, std::max(0.0, behind)});
     }
-  };
-  out.Family("norn_replica_lag_seconds", kGauge, "Time since a replica last acknowledged.");
-  add(&ReplicaLag::lag_s);
-  out.Family("norn_replica_behind_bytes", kGauge, "What a replica has not acknowledged yet.");
-  add(&ReplicaLag::behind_bytes);
+  }
+  AddLabelled("norn_replica_lag_seconds", "Time since a replica last acknowledged.", "replica",
+              lags_s, out);
+  AddLabelled("norn_replica_behind_bytes", "What a replica has not acknowledged yet.", "replica",
+              lags_bytes, out);
+}
+
+void AddStandbys(std::span<const NodeFields> nodes, Exposition& out) {
+  std::vector<LabelledSample> lags_s;
+  std::vector<LabelledSample> lags_bytes;
+  for (const auto& [node, fields] : nodes) {
+    for (const auto& [name, line] : fields) {
+      if (!name.starts_with("standby") || !line.starts_with("id=")) continue;
+      const Fields parts = PartsOf(line);
+      const std::string id(TextOf(parts, "id"));
+      lags_s.push_back({node, id, NumberOf(parts, "lag_seconds", -1)});
+      lags_bytes.push_back({node, id, NumberOf(parts, "lag_bytes", -1)});
+    }
+  }
+  AddLabelled("norn_standby_behind_seconds",
+              "On a source: how far a standby is behind, also after it disconnects; -1: unknown.",
+              "standby", lags_s, out);
+  AddLabelled("norn_standby_behind_bytes",
+              "On a source: the writes that a standby has not acknowledged; -1: unknown.",
+              "standby", lags_bytes, out);
+}
+
+// INFO has 0 seconds for a certificate that is not configured, which must not look like one that has expired.
+void AddCertificates(std::span<const NodeFields> nodes, Exposition& out) {
+  std::vector<LabelledSample> samples;
+  for (const auto& [node, fields] : nodes) {
+    for (const std::string kind : {"server", "alt", "client", "ca"}) {
+      const std::string_view serial = TextOf(fields, fmt::format("tls_{}_cert_serial", kind));
+      if (serial.empty() || serial == "none") continue;
+      samples.push_back(
+          {node, kind, NumberOf(fields, fmt::format("tls_{}_cert_expires_in_seconds", kind))});
+    }
+  }
+  AddLabelled("norn_tls_certificate_expires_in_seconds",
+              "Time until the server, alt, client or first CA certificate expires; 0: it has.",
+              "certificate", samples, out);
 }
 
 std::string AllFields(const InfoFacts& facts) {
@@ -522,6 +574,8 @@ std::string NodeMetrics(const InfoFacts& facts, std::string_view more_info, Metr
   AddDatabases(facts, out);
   AddKeyMetrics(keys, out);
   AddReplicas(nodes, out);
+  AddStandbys(nodes, out);
+  AddCertificates(nodes, out);
   AddWaitingClients(facts.stats, out);
   AddErrors(facts, out);
   AddUsage(facts, out);
@@ -534,7 +588,9 @@ std::string WhyNotReady(const Readiness& node) {
   const Fields cluster = FieldsOf(node.cluster);
   const bool is_down = cluster.contains("cluster_state") && !Says(cluster, "cluster_state", "ok") &&
                        !cluster.contains("cluster_routes_known");
-  return ReasonsAround(node, is_down ? "the cluster does not serve\n" : "");
+  if (is_down) return ReasonsAround(node, "the cluster does not serve\n");
+  return ReasonsAround(
+      node, NeedsLostVotes(cluster, FieldsOf(node.replication)) ? "too few votes are left\n" : "");
 }
 
 std::string WhyNotInStep(const Readiness& node) {

@@ -78,6 +78,25 @@ TEST_F(NodeMetricsTest, ReplicasSayHowFarBehindTheyAre) {
   EXPECT_THAT(Metrics(), HasSubstr("norn_replica_behind_bytes{replica=\"10.0.0.2:7\"} 10\n"));
 }
 
+TEST_F(NodeMetricsTest, BothSidesOfAStandbyHaveItsLag) {
+  EXPECT_THAT(Metrics(), Not(HasSubstr("norn_standby")));
+  replication =
+      "standby_state:down\r\nstandby_lag_seconds:-1\r\nstandby_lag_bytes:0\r\n"
+      "standby0:id=east,state=down,lag_seconds=41,lag_bytes=300\r\n";
+  EXPECT_THAT(Metrics(), HasSubstr("\nnorn_standby_lag_seconds -1\n"));
+  EXPECT_THAT(Metrics(), HasSubstr("\nnorn_standby_lag_bytes 0\n"));
+  EXPECT_THAT(Metrics(), HasSubstr("norn_standby_behind_seconds{standby=\"east\"} 41\n"));
+  EXPECT_THAT(Metrics(), HasSubstr("norn_standby_behind_bytes{standby=\"east\"} 300\n"));
+}
+
+TEST_F(NodeMetricsTest, OnlyCertificatesInUseHaveAMetric) {
+  stats.tls.in_use = true;
+  stats.tls.server = {.serial = "1F", .expires_unix_s = Facts().now.unix_s() + 90};
+  EXPECT_THAT(Metrics(),
+              HasSubstr("norn_tls_certificate_expires_in_seconds{certificate=\"server\"} 90\n"));
+  EXPECT_THAT(Metrics(), Not(HasSubstr("certificate=\"client\"")));
+}
+
 TEST_F(NodeMetricsTest, SeriesSearchAndRefusalsAreMetrics) {
   stats.totals.http.dropped_writes = 13;
   cluster = "search_total_indexed_documents:41\r\n";
@@ -96,6 +115,18 @@ TEST_F(NodeMetricsTest, ReadyOnceLoadedInStepAndServing) {
   EXPECT_EQ(WhyNotReady({.rebuilding = true}), "rebuilding search indexes\n");
   EXPECT_EQ(WhyNotReady({.shutting_down = true, .replication = "master_link_status:up\r\n"}),
             "shutting down\n");
+}
+
+TEST_F(NodeMetricsTest, WithoutEnoughVotesOnlyAPrimaryThatServesIsReady) {
+  const std::string few =
+      "cluster_state:ok\r\ncluster_votes_needed:2\r\ncluster_votes_reachable:1\r\n";
+  const auto why = [&few](const std::string& role, const std::string& more) {
+    return WhyNotReady({.replication = "role:" + role + "\r\n", .cluster = few + more});
+  };
+  EXPECT_EQ(why("master", "cluster_lease_milliseconds:400\r\n"), "");
+  EXPECT_EQ(why("master", "cluster_lease_milliseconds:0\r\n"), "too few votes are left\n");
+  EXPECT_EQ(why("master", "cluster_witness:1\r\n"), "too few votes are left\n");
+  EXPECT_EQ(why("slave", ""), "too few votes are left\n");
 }
 
 TEST_F(NodeMetricsTest, InStepDoesNotDependOnOtherShards) {

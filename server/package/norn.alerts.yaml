@@ -47,6 +47,22 @@ groups:
         for: 1m
         labels: {severity: warning}
         annotations: {summary: "Replica {{ $labels.replica }} is over a minute behind, and a failover would lose those writes"}
+      # A lag of -1 is not known.
+      - alert: NornStandbyBehind
+        expr: norn_standby_lag_seconds > 60 or norn_standby_lag_seconds == -1 or norn_standby_behind_seconds > 60 or norn_standby_behind_seconds == -1
+        for: 1m
+        labels: {severity: warning}
+        annotations: {summary: "The standby {{ with $labels.standby }}{{ . }} of {{ end }}{{ $labels.instance }}{{ with $labels.node }} ({{ . }}){{ end }} is over a minute behind, or its lag is not known"}
+      - alert: NornCertificateExpiresSoon
+        expr: norn_tls_certificate_expires_in_seconds < 30 * 86400 unless norn_tls_certificate_expires_in_seconds < 7 * 86400
+        for: 5m
+        labels: {severity: warning}
+        annotations: {summary: "The {{ $labels.certificate }} certificate of {{ $labels.instance }}{{ with $labels.node }} ({{ . }}){{ end }} expires within 30 days"}
+      - alert: NornCertificateExpires
+        expr: norn_tls_certificate_expires_in_seconds < 7 * 86400
+        for: 5m
+        labels: {severity: critical}
+        annotations: {summary: "The {{ $labels.certificate }} certificate of {{ $labels.instance }}{{ with $labels.node }} ({{ . }}){{ end }} expires within 7 days, or has expired"}
       - alert: NornPersistenceFailing
         expr: norn_last_save_ok == 0 or norn_aof_last_write_ok == 0 or norn_aof_last_rewrite_ok == 0
         for: 1m

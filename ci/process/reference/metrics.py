@@ -53,6 +53,8 @@ def find_problems(metrics: dict[str, Metric], in_sources: set[str], replacements
 
 def metrics_page(sections: list[Section], reports: Reports) -> str:
     metrics, replacements = read_metrics(reports.scrapes), find(sections, "metrics").rows
+    for name, (text, labels) in sources.rare_metrics().items():
+        metrics.setdefault(name, Metric("gauge", escaped(text), labels))
     require_none(find_problems(metrics, sources.metric_names(), replacements))
     fields = sources.fields_of_metrics()
     # A metric goes under the title of its field in info.md. The parent of a local cluster has fields that are not in INFO.

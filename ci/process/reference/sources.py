@@ -9,7 +9,8 @@ from harness import ROOT
 
 METRICS_SOURCE = "engine/metrics/*_metrics.cc"
 # NODESTATUS formats these as INFO does, but only norn-server --status reads them.
-NODESTATUS_FIELDS = {"status_endpoint", "status_voter_table", "status_norn_rules", "status_key_groups", "min_replicas_to_write"}
+NODESTATUS_FIELDS = {"status_endpoint", "status_voter_table", "status_norn_rules", "status_key_groups", "status_unreached",
+                     "status_shutting_down", "min_replicas_to_write"}
 
 
 @functools.lru_cache(maxsize=None)
@@ -38,6 +39,12 @@ def info_fields() -> set[str]:
 def metric_names() -> set[str]:
     """Returns the names of all metrics, without the suffix _total of counters."""
     return set(re.findall(r'"(norn_\w+)"', code(METRICS_SOURCE)))
+
+
+def rare_metrics() -> dict[str, tuple[str, set[str]]]:
+    """Returns the help texts and labels of the gauges that need a certificate or a second deployment. Unit tests show that they are served."""
+    rare = r'"(norn_(?:tls|standby)_\w+)",\s*(?:kGauge, )?"([^"]+)"(?:,\s*"(\w+)")?'
+    return {name: (text, {label} - {""}) for name, text, label in re.findall(rare, code(METRICS_SOURCE))}
 
 
 def fields_of_metrics() -> dict[str, str]:
