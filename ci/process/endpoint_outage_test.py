@@ -9,6 +9,7 @@ from endpoints import HIGH, LOW, EndpointCase, count, pipeline
 from harness import free_port, info_fields, wait_for
 from link import Link
 from metrics_test import get
+from statuses import address, run_status
 from wire import WireError
 
 # A command that waits for the timeout fails its test.
@@ -56,6 +57,20 @@ class Outages(EndpointCase):
             wait_for(lambda: "cannot reach node" in get(metrics, path)[2], f"{path} fails")
         link.mend()
         wait_for(lambda: get(metrics, "/ready")[0] == 200, "the proxy is ready again")
+
+    def test_a_witness_whose_endpoint_cannot_reach_the_owner_is_neither_ready_nor_healthy(self):
+        port, metrics = free_port(), free_port()
+        link = Link(port)
+        self.addCleanup(link.close)
+        owner = self.node(flags={**PATIENT, "cluster-port": str(free_port()), "cluster-announce-port": str(link.port)}, port=port)
+        witness = self.member({**PATIENT, "cluster-witness": "yes", "metrics-port": str(metrics)})
+        owner.ask("CLUSTER", "ADDSLOTSRANGE", 0, 16383)
+        owner.ask("CLUSTER", "MEET", "127.0.0.1", witness.port)
+        wait_for(lambda: get(metrics, "/ready")[0] == 200, "the witness is ready")
+        link.cut(broken=True)
+        wait_for(lambda: "cannot reach node" in get(metrics, "/ready")[2], "/ready fails")
+        self.assertNotIn("cannot reach node", get(metrics, "/in-step")[2])
+        wait_for(lambda: "endpoint-cut" in run_status(address(owner), "--json").stdout, "the status names the link")
 
     def single_shard(self):
         primary, replica = self.member(SINGLE), self.member(SINGLE)

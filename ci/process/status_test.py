@@ -7,6 +7,7 @@ import os
 import pathlib
 import re
 import shutil
+import socket
 import socketserver
 import subprocess
 import threading
@@ -91,6 +92,24 @@ class Status(StatusCase):
         self.assertIn("no valid port", run_status(f"{HOST}:{server.port + 65536}").stderr)
         for wrong in (["--web"], ["--web", "70000"], ["--no-such-option", "1"]):
             self.assertEqual(run_status(address(server), *wrong).returncode, 2)
+
+    def test_a_certificate_in_its_last_week_is_not_healthy(self):
+        certificates = Certificates(self.path())
+        certificates.make("node", days=2)
+        status = self.status(address(self.start(certificates.flags("node", free_node_port()))))
+        self.assertEqual((status["verdict"], codes(status)), ("degraded", ["certificate"]))
+
+    def test_a_node_at_maxclients_is_named_for_that(self):
+        primary = self.node(flags={"cluster-enabled": "no", "maxclients": "8"})
+        replica = self.node(flags={"cluster-enabled": "no", "replicaof": f"{HOST} {primary.port}"})
+        self.await_status(replica, lambda status: status["verdict"] == "healthy")
+
+        def is_named_after_one_more_client():
+            client = socket.create_connection((HOST, primary.port))
+            self.addCleanup(client.close)
+            return "it has reached maxclients" in self.status(address(primary))["summary"]
+        wait_for(is_named_after_one_more_client, "the primary refuses the tool")
+        self.await_status(replica, lambda status: codes(status) == ["clients-full"])
 
     def test_failovers_through_an_endpoint_and_the_schema(self):
         primary, replica, witness = self.shard()

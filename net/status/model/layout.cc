@@ -28,6 +28,7 @@ constexpr std::pair<std::string_view, bool LayoutNode::*> kFlagFacts[] = {
     {"sync-eligible", &LayoutNode::may_join_sync_set},
 };
 constexpr std::pair<std::string_view, int64_t LayoutNode::*> kNumberFacts[] = {
+    {"set-version", &LayoutNode::set_version},
     {"votes", &LayoutNode::votes},
     {"term", &LayoutNode::term},
     {"offset", &LayoutNode::offset},
@@ -72,9 +73,12 @@ LayoutNode NodeOfView(const cluster::Member& member, const cluster::ClusterNode&
   node.link_broken = known.data.link_broken;
   const cluster::SyncSet& set = member.election().record().SetOf(known.shard);
   node.in_sync_set = set.HasNode(known.id);
-  const bool reports = known.told.norn_level > 0;
-  node.eligible &=
-      reports ? known.data.eligible : node.has_data && (!set.live() || node.in_sync_set);
+  node.set_version = static_cast<int64_t>(set.version);
+  const bool is_admitted = !set.live() || node.in_sync_set;
+  // A replica that is cut off from its primary may not know that it has left the set.
+  node.eligible &= known.told.norn_level > 0
+                       ? known.data.eligible && (is_admitted || node.is_primary())
+                       : node.has_data && is_admitted;
   node.votes = member.view().voters().VotesOf(known);
   node.term = static_cast<int64_t>(known.history.reign);
   node.offset = std::max(known.offset, known.history.offset);

@@ -31,6 +31,7 @@ struct LayoutNode {
   bool busy = false;         // it sends signs of life in place of answers
   bool link_broken = false;
   bool in_sync_set = false;
+  int64_t set_version = 0;  // of the shard's in-sync set that `in_sync_set` refers to
   int64_t votes = 0;
   int64_t term = 0;
   int64_t offset = 0;

@@ -1,14 +1,17 @@
 #include "net/status/service/status_service.h"
 
 #include <fmt/format.h>
+#include <fmt/ranges.h>
 #include <map>
 #include <utility>
+#include <vector>
 #include "engine/base/number.h"
 #include "engine/base/status.h"
 #include "engine/base/version.h"
 #include "engine/base/words.h"
 #include "engine/command/errors.h"
 #include "net/cluster/flight_recorder.h"
+#include "net/endpoint/hub.h"
 #include "net/status/model/survival.h"
 #include "net/wire/zero.h"
 
@@ -93,6 +96,17 @@ std::string StatusService::ClusterInfoLines() {
              fatal[LossKind::kHost], fatal[LossKind::kZone]);
 }
 
+// Only a node with an endpoint has this field. It lists the owners of slots to which the endpoint has no working link.
+std::string StatusService::EndpointFields() {
+  const config::Options& options = node_.state(0).options();
+  if (options.endpoint_port == 0 && options.endpoint_read_port == 0) return "";
+  std::vector<std::string_view> ids;
+  for (const endpoint::MapNode* const owner : hub_->map().shards()) {
+    if (hub_->outages().SilentSince(owner->id)) ids.push_back(owner->id.view());
+  }
+  return fmt::format("status_unreached:{}\r\n", fmt::join(ids, ","));
+}
+
 void StatusService::ReplyStatus(bool only_self, const Session& session, ReplyWriter& reply) {
   std::string fields =
       fmt::format("status_endpoint:{:d}\r\nserver_time_usec:{}\r\n",
@@ -103,7 +117,8 @@ void StatusService::ReplyStatus(bool only_self, const Session& session, ReplyWri
     const config::Options& options = node_.state(0).options();
     fields += fmt::format("norn_version:{}\r\ncluster_enabled:{:d}\r\nmin_replicas_to_write:{}\r\n",
                           kVersion, cluster_ != nullptr, MinReplicasOf(options));
-    fields += fmt::format("status_key_groups:{}\r\n", options.key_groups.size());
+    fields += fmt::format("status_key_groups:{}\r\nstatus_shutting_down:{:d}\r\n",
+                          options.key_groups.size(), node_.IsShuttingDown());
     const cluster::Member* const member =
         cluster_ == nullptr ? nullptr : cluster_->started_member();
     if (member == nullptr) return;
@@ -111,6 +126,7 @@ void StatusService::ReplyStatus(bool only_self, const Session& session, ReplyWri
     fields +=
         fmt::format("cluster_votes:{}\r\nstatus_voter_table:{}\r\nstatus_norn_rules:{:d}\r\n",
                     layout.electorate.size, layout.electorate.table, layout.electorate.norn_rules);
+    fields += EndpointFields();
     nodes = only_self ? LayoutNodesText({layout.Self(), 1}) : LayoutNodesText(layout.nodes);
     failovers = FailoversText(history_.failovers());
   });

@@ -21,6 +21,9 @@ class StatusService final : public Service, public StatusControl {
  public:
   explicit StatusService(const ServiceContext& context);
 
+  void OnEndpoint(endpoint::Hub& hub) override {
+    if (hub_ == nullptr) hub_ = &hub;
+  }
   void OnMemberInput() override;
   std::string ClusterInfoLines() override;
 
@@ -29,6 +32,7 @@ class StatusService final : public Service, public StatusControl {
 
  private:
   Layout CurrentLayout(const cluster::Member& member) const;
+  std::string EndpointFields();
   void LogMajority(const cluster::Topology& view, Instant now);
   void ListRecordings(ReplyWriter& reply);
   void ReadRecording(std::string_view name, uint64_t offset, ReplyWriter& reply);
@@ -36,6 +40,7 @@ class StatusService final : public Service, public StatusControl {
   Node& node_;
   ClusterView* const cluster_;
   // ---- executor 0's own ----
+  endpoint::Hub* hub_ = nullptr;
   FailoverHistory history_;
   Instant observe_at_ = Instant::Past();
   uint64_t routes_seen_ = 0;

@@ -11,6 +11,7 @@
 #include "engine/base/check.h"
 #include "engine/base/sha256.h"
 #include "engine/cluster/vote/fitting_voters.h"
+#include "net/status/tool/crosscheck.h"
 #include "net/status/tool/key_usage.h"
 #include "net/status/tool/problems.h"
 #include "net/wire/address_text.h"
@@ -96,6 +97,8 @@ NodeState StateOf(const NodeReport& report, const LayoutNode& listed, bool is_he
   switch (report.outcome) {
     case NodeReport::Outcome::kAnswered:
       return listed.up ? NodeState::kUp : NodeState::kCutOff;
+    case NodeReport::Outcome::kFull:
+    case NodeReport::Outcome::kProtected:
     case NodeReport::Outcome::kDenied:
       return listed.up ? NodeState::kUnasked : NodeState::kCutOff;
     case NodeReport::Outcome::kOtherNode:
@@ -209,10 +212,26 @@ std::vector<Failover> MergedFailovers(const std::deque<NodeReport>& reports) {
   return failovers;
 }
 
+// The rules of survival.h assume that the nodes which are up hear each other, and agree on the primaries. A proxy has no part in them.
+void WithdrawUnprovenSurvival(ClusterStatus& status) {
+  const auto is_proxy = [&status](size_t node) { return status.layout.nodes[node].endpoint_only; };
+  for (const MissingLink& cut : status.bus_cuts) {
+    if (!is_proxy(cut.from) && !is_proxy(cut.to))
+      status.survival_unknown = "some nodes do not hear each other";
+  }
+  if (std::ranges::any_of(status.nodes, &NodeStatus::is_rival))
+    status.survival_unknown = "a shard has two primaries";
+  if (!status.survival_unknown.empty())
+    std::erase_if(status.losses, [](const Loss& loss) { return !loss.is_fatal(); });
+}
+
 // Returns "" if the reports are those of a server outside a cluster.
 std::string WhyNoNodes(const std::deque<NodeReport>& reports) {
   const auto first = std::ranges::find_if(reports, HasAnswered);
-  if (first == reports.end()) return reports.front().error;
+  if (first == reports.end()) {
+    const bool is_full = reports.front().outcome == NodeReport::Outcome::kFull;
+    return reports.front().error + (is_full ? ". Ask another node, or close a client" : "");
+  }
   if (first->fields.contains("sentinel_masters"))
     return "this is the port of a Sentinel. Give the port of a data node";
   if (first->is_endpoint)
@@ -287,6 +306,7 @@ ClusterStatus StatusOf(const Target& target, const std::deque<NodeReport>& repor
                        .through_endpoint = reports.front().is_endpoint};
   if (const NodeReport* const best = BestView(reports)) {
     AddClusterNodes(status, reports, *best);
+    CrosscheckViews(reports, status);
   } else if (const std::string why = WhyNoNodes(reports);
              why.empty() && std::ranges::any_of(reports, HasAnswered)) {
     AddServers(status, reports);
@@ -306,6 +326,7 @@ ClusterStatus StatusOf(const Target& target, const std::deque<NodeReport>& repor
   SumKeyUsage(status);
   FindOutages(reports, status);
   FindWarnings(status);
+  WithdrawUnprovenSurvival(status);
   std::ranges::stable_sort(status.problems, {}, [](const Problem& problem) {
     return std::pair(problem.code != kTwoPrimaries, problem.severity);
   });

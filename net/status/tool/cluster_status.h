@@ -3,6 +3,7 @@
 // All else about a node is what it says itself. Pure.
 
 #include <absl/functional/function_ref.h>
+#include <compare>
 #include <deque>
 #include <optional>
 #include <span>
@@ -60,6 +61,14 @@ struct Problem {
   std::vector<Step> steps = {};  // the safest first
 };
 
+// A node that gets no answer from another node, although both are up.
+struct MissingLink {
+  auto operator<=>(const MissingLink&) const = default;
+
+  size_t from = 0;
+  size_t to = 0;
+};
+
 struct ClusterStatus {
   // Returns "a, b, c and 4 more".
   std::string NamesOf(std::span<const size_t> some) const;
@@ -84,7 +93,11 @@ struct ClusterStatus {
   std::vector<bool> serves = {};  // by shard: it takes reads and writes
   SlotSet unassigned = {};
   std::vector<Problem> problems = {};  // the worst first
+  std::vector<MissingLink> bus_cuts = {};
+  std::vector<MissingLink> endpoint_cuts = {};  // from an endpoint to an owner of slots
   std::vector<Loss> losses = {};
+  // Why `losses` lists only fatal ones, as a clause; empty: it lists all.
+  std::string_view survival_unknown = {};
   std::vector<Failover> failovers = {};  // the latest first
   // The sums of the primaries; nullopt unless all have reported.
   std::optional<std::vector<GroupReport>> key_groups = {};

@@ -9,6 +9,7 @@
 #include <string_view>
 #include <utility>
 #include <vector>
+#include "net/status/tool/standbys.h"
 #include "net/status/tool/status_page.h"
 #include "net/status/tool/status_text.h"
 
@@ -360,6 +361,162 @@ TEST_F(StatusOfReports, NamesStayText) {
   reports[4].outcome = NodeReport::Outcome::kSilent;
   EXPECT_EQ(Of(reports).problems.at(0).steps.back().commands.at(0),
             "redis-cli -h _id_ -p 6379 CLUSTER FAILOVER FORCE");
+}
+
+TEST_F(StatusOfReports, ZonesKeepTheirUtf8) {
+  Create(1);
+  layout_.nodes[0].line.availability_zone = "Zürich-東\xc2\x9b\xff";
+  EXPECT_THAT(StatusText(Of(Reports())), HasSubstr("Zürich-東???"));
+  EXPECT_THAT(StatusJson(Of(Reports())), HasSubstr(R"(Zürich-東\\xc2\\x9b\\xff)"));
+}
+
+TEST_F(StatusOfReports, ACutThatOneNodeSeesWithdrawsThePromise) {
+  Create(3);
+  std::deque<NodeReport> reports = Reports();
+  reports[1].view.nodes[3].up = false;
+  EXPECT_THAT(Codes(reports), ElementsAre("bus-cut"));
+  EXPECT_THAT(Of(reports).problems.at(0).text, HasSubstr("from 10.0.0.1:6379 to 10.0.0.3:6379"));
+  EXPECT_THAT(StatusText(Of(reports)), Not(HasSubstr("It survives")));
+  EXPECT_THAT(StatusText(Of(reports)), HasSubstr("No loss is known to be safe while"));
+  EXPECT_THAT(StatusJson(Of(reports)), Not(HasSubstr(R"("survivable":true)")));
+}
+
+TEST_F(StatusOfReports, AnOverduePingShowsACutBeforeTheNodeTimeout) {
+  Create(3);
+  std::deque<NodeReport> reports = Reports();
+  Say(reports[1], "server_time_usec:10000000\r\n");
+  reports[1].view.nodes[3].line.ping_sent_ms = 8500;
+  EXPECT_THAT(Codes(reports), ElementsAre());
+  reports[1].view.nodes[3].line.ping_sent_ms = 7500;
+  EXPECT_THAT(Codes(reports), ElementsAre("bus-cut"));
+}
+
+TEST_F(StatusOfReports, AnEndpointWithoutALinkIsNotHealthy) {
+  Create(3);
+  std::deque<NodeReport> reports = Reports();
+  reports[5].fields["status_unreached"] = Id(0).str() + "," + Id(2).str();
+  EXPECT_THAT(Codes(reports), ElementsAre("endpoint-cut"));
+  EXPECT_THAT(Of(reports).problems.at(0).text,
+              HasSubstr("from 10.0.0.5:6379 to 10.0.0.0:6379, 10.0.0.2:6379"));
+  Say(reports[5], "status_unreached:\r\ncluster_shared_current:0\r\n");
+  EXPECT_THAT(Codes(reports), ElementsAre("endpoint-waits"));
+}
+
+TEST_F(StatusOfReports, OnlyTheNewestInSyncSetNamesASuccessor) {
+  Create(3);
+  for (const size_t i : {0, 1}) layout_.nodes[i].in_sync_set = true;
+  std::deque<NodeReport> reports = Reports();
+  EXPECT_THAT(StatusText(Of(reports)), HasSubstr("or of any one node"));
+  reports[2].view.nodes[1].in_sync_set = false;
+  reports[2].view.nodes[1].set_version = 1;
+  EXPECT_THAT(StatusText(Of(reports)), HasSubstr("node 10.0.0.0:6379 would stop shard 1"));
+}
+
+TEST_F(StatusOfReports, OnlyBusyLeadsToAKill) {
+  Create(1);
+  std::deque<NodeReport> reports = Reports();
+  reports[0].error = "no reply";
+  EXPECT_THAT(StatusText(Of(reports)), Not(HasSubstr("KILL")));
+  reports[0].error = "BUSY You can only call SCRIPT KILL or SHUTDOWN NOSAVE.";
+  EXPECT_THAT(Of(reports).problems.at(0).steps.at(0).commands,
+              ElementsAre(HasSubstr("SCRIPT KILL")));
+  reports[0].error = "BUSY You can only call FUNCTION KILL or SHUTDOWN NOSAVE.";
+  EXPECT_THAT(Of(reports).problems.at(0).steps.at(0).commands,
+              ElementsAre(HasSubstr("FUNCTION KILL")));
+}
+
+TEST_F(StatusOfReports, ARefusedConnectionIsNamedForWhatItIs) {
+  Create(1);
+  std::deque<NodeReport> reports = Reports();
+  reports[0] = {.at = reports[0].at, .outcome = NodeReport::Outcome::kFull};
+  EXPECT_THAT(Codes(reports), ElementsAre("clients-full"));
+  reports[0].outcome = NodeReport::Outcome::kProtected;
+  EXPECT_THAT(Codes(reports), ElementsAre("protected-mode"));
+  reports = Reports();
+  Say(reports[0], "maxclients:100\r\nconnected_clients:100\r\n");
+  EXPECT_THAT(Codes(reports), ElementsAre("clients-full"));
+}
+
+TEST_F(StatusOfReports, ADeadNodeIsStartedAtOnceOnlyWhileAllShardsServe) {
+  Create(3);
+  std::deque<NodeReport> reports = Reports();
+  reports[5].outcome = NodeReport::Outcome::kSilent;
+  EXPECT_THAT(Of(reports).problems.at(0).steps.at(0).text, HasSubstr("Start each such node"));
+  reports[4].outcome = NodeReport::Outcome::kSilent;
+  EXPECT_THAT(Of(reports).problems.back().steps.at(0).text, HasSubstr("steps above first"));
+}
+
+TEST_F(StatusOfReports, ACopyOfAShardIsNotPromoted) {
+  std::deque<NodeReport> reports = {
+      {.at = {"10.0.0.1:6379"}, .outcome = NodeReport::Outcome::kAnswered},
+      {.at = {"10.0.0.0:6379"}}};
+  Say(reports[0],
+      "cluster_enabled:0\r\nrole:slave\r\nmaster_host:10.0.0.0\r\nmaster_port:6379\r\ndb0:keys=5,"
+      "\r\n");
+  EXPECT_THAT(StatusText(Of(reports)), HasSubstr("REPLICAOF NO ONE"));
+  Say(reports[0], "master_is_shard_member:1\r\n");
+  EXPECT_THAT(StatusText(Of(reports)), Not(HasSubstr("NO ONE")));
+  EXPECT_THAT(Of(reports).problems.at(0).text, HasSubstr("member of a shard"));
+}
+
+TEST_F(StatusOfReports, ACertificateIsNotedForAMonthAndUrgentForAWeek) {
+  Create(1);
+  std::deque<NodeReport> reports = Reports();
+  const auto with_days_left = [&](const std::string& kind, int days) {
+    Say(reports[1], fmt::format("tls_{0}_cert_serial:1\r\ntls_{0}_cert_expires_in_seconds:{1}\r\n",
+                                kind, days * 86'400));
+    return Of(reports);
+  };
+  Say(reports[1], "tls_client_cert_serial:none\r\ntls_client_cert_expires_in_seconds:0\r\n");
+  EXPECT_TRUE(with_days_left("server", 30).problems.empty());
+  EXPECT_EQ(with_days_left("server", 7).verdict, Verdict::kHealthy);
+  EXPECT_EQ(Of(reports).problems.at(0).text,
+            "The server certificate expires in 7 d on 10.0.0.1:6379.");
+  EXPECT_EQ(with_days_left("client", 6).verdict, Verdict::kDegraded);
+  EXPECT_THAT(StatusText(with_days_left("ca", 0)), HasSubstr("A CA certificate has expired on"));
+}
+
+TEST_F(StatusOfReports, AStandbyWithoutItsSourceIsDegraded) {
+  Create(1);
+  std::deque<NodeReport> reports = Reports();
+  Say(reports[0],
+      "role:slave\r\ncluster_follows_outside:1\r\nmaster_host:west\r\nmaster_port:6379\r\n"
+      "master_link_status:up\r\nmaster_repl_offset:9\r\n"
+      "standby_state:streaming\r\nstandby_lag_seconds:0\r\nstandby_lag_bytes:0\r\n");
+  EXPECT_THAT(Codes(reports), ElementsAre());
+  EXPECT_THAT(StatusText(Of(reports)),
+              HasSubstr("The standby 10.0.0.0:6379 of west:6379 is streaming, and 0 s behind."));
+  Say(reports[0], "master_link_status:down\r\nstandby_state:down\r\nstandby_lag_seconds:41\r\n");
+  EXPECT_THAT(Codes(reports), ElementsAre("standby-down"));
+  EXPECT_EQ(Of(reports).verdict, Verdict::kDegraded);
+  Say(reports[0], "standby_state:blocked\r\nstandby_lag_seconds:-1\r\n");
+  EXPECT_THAT(Codes(reports), ElementsAre("standby-blocked"));
+  EXPECT_THAT(
+      StatusJson(Of(reports)),
+      HasSubstr(
+          R"("side":"standby","peer":"west:6379","state":"blocked","lag_s":null,"lag_bytes":0)"));
+}
+
+TEST_F(StatusOfReports, ALoneStandbyIsNotTakenForAReplicaWithoutAPrimary) {
+  std::deque<NodeReport> reports = {
+      {.at = {"10.0.0.1:6379"}, .outcome = NodeReport::Outcome::kAnswered}};
+  Say(reports[0],
+      "cluster_enabled:0\r\nrole:slave\r\nmaster_host:west\r\nmaster_port:6379\r\n"
+      "master_link_status:down\r\nstandby_state:down\r\nstandby_lag_seconds:41\r\n");
+  EXPECT_THAT(Codes(reports), ElementsAre("standby-down"));
+  EXPECT_EQ(Summary(Of(reports)), "the server serves reads as a standby.");
+}
+
+TEST_F(StatusOfReports, ASourceListsItsStandbys) {
+  Create(1);
+  std::deque<NodeReport> reports = Reports();
+  Say(reports[0],
+      "standby0:id=east,state=streaming,lag_seconds=1,lag_bytes=0\r\n"
+      "standby1:id=reader,state=down,lag_seconds=41,lag_bytes=4096\r\n");
+  EXPECT_THAT(StandbyLines(Of(reports)),
+              ElementsAre("The standby east of 10.0.0.0:6379 is streaming, and 1 s behind.",
+                          "The standby reader of 10.0.0.0:6379 is down, and 41 s behind (4.00K)."));
+  EXPECT_THAT(Codes(reports), ElementsAre("standby-down"));
 }
 
 TEST_F(StatusOfReports, AHundredShardsFitOneScreenWithTheTroubledOneFirst) {

@@ -16,6 +16,7 @@
 #include <vector>
 #include "engine/cluster/slots/slot_migration.h"
 #include "net/status/tool/problems.h"
+#include "net/status/tool/standalone_steps.h"
 #include "net/status/tool/status_text.h"
 #include "net/wire/address_text.h"
 
@@ -258,11 +259,8 @@ class OutageFinder {
           {{"Wait: its clients' writes do too. It is replaced after 15 s, or after a longer "
             "cluster-node-timeout. SLOWLOG GET there then shows a slow command."}});
     }
-    if (status_.nodes[primary].has_answered() && !said.error.empty()) {
-      return problem("busy", "does not answer INFO" + InBrackets(said.error),
-                     {{"If a script runs, end it. That is refused if the script has written.",
-                       {Command(primary, "SCRIPT KILL")}}});
-    }
+    if (status_.nodes[primary].has_answered() && !said.error.empty())
+      return problem("busy", "does not answer INFO" + InBrackets(said.error), {BusyStep(primary)});
     if (node(primary).disk_stalled || said.ping.starts_with("MISCONF") ||
         said.Text("aof_last_write_status") == "err") {
       return problem("disk-stalled",
@@ -275,7 +273,7 @@ class OutageFinder {
             std::max<int64_t>(node(primary).min_replicas_to_write, 1))
       return too_few("min-replicas-to-write");
     if (said.Number("cluster_follows_outside") == 1 && said.Text("master_link_status") == "down" &&
-        said.Number("master_sync_in_progress") == 0) {
+        said.Number("master_sync_in_progress") == 0 && !said.is_standby()) {
       return problem("no-upstream", "takes no writes, and has lost the server that it replicates",
                      StandaloneSteps("that server", primary, true));
     }
@@ -293,6 +291,19 @@ class OutageFinder {
                        {Command(primary, "CONFIG SET target-sync-replicas 0")},
                        "later writes, in a failover"}});
     return std::nullopt;
+  }
+
+  // Only BUSY proves a script, and its text names the command that ends it.
+  Step BusyStep(size_t primary) const {
+    const NodeReport& said = report(primary);
+    const std::string& error = said.error.starts_with("BUSY") ? said.error : said.ping;
+    if (!error.starts_with("BUSY")) {
+      return {
+          "Ask again in a few seconds. A long script shows as BUSY after busy-reply-threshold, and "
+          "SLOWLOG GET there shows a slow command afterwards."};
+    }
+    return {"End the script. That is refused if the script has written.",
+            {Command(primary, error.contains("FUNCTION KILL") ? "FUNCTION KILL" : "SCRIPT KILL")}};
   }
 
   std::vector<Step> DiskSteps(size_t primary) const {
@@ -469,44 +480,10 @@ class OutageFinder {
                        down_s > 0 ? fmt::format(", and no write of the last {} s", down_s) : "");
   }
 
-  // Outside a cluster, a replica copies whatever its primary has after a restart, and a promoted replica replaces the primary's data. The
-  // tool cannot see which of the two has more, so both are saved first.
   std::vector<Step> StandaloneSteps(const std::string& primary, size_t replica,
                                     bool may_run) const {
-    const Step promote = {
-        fmt::format("Otherwise promote {}, and point the clients and any other replica at it. Give "
-                    "{} replicaof before it starts again.",
-                    name(replica), primary),
-        {Command(replica, "REPLICAOF NO ONE")},
-        fmt::format("the writes that {} has not received", name(replica))};
-    if (report(replica).Keys() == 0) {
-      return {{fmt::format(
-                  "{} has no keys, but another replica of {} may have the only copy. Ask every "
-                  "other replica for its status first, and promote one that has keys.",
-                  name(replica), primary)},
-              {fmt::format("If none has keys, start {} again, or repair the network.", primary),
-               {},
-               kRestartRisk},
-              {"If its files are lost, go on without them.", promote.commands, "all keys"}};
-    }
-    std::vector<Step> steps = {
-        {fmt::format("Keep both copies, because either may have more. Copy the data directory of "
-                     "{}. Save a snapshot at {}, and copy that too.",
-                     primary, name(replica)),
-         {Command(replica, "BGSAVE")}},
-        {fmt::format("Start {} as it is only if its configuration has replicaof, or if its AOF has "
-                     "all writes.",
-                     primary),
-         {},
-         kRestartRisk},
-        promote};
-    if (may_run) {
-      steps.insert(steps.begin(), {fmt::format("If {} still runs, wait for it or repair the "
-                                               "network, and do not restart it. Go on only when "
-                                               "its process has ended.",
-                                               primary)});
-    }
-    return steps;
+    return StepsWithoutElection(primary, status_.nodes[replica], may_run,
+                                [&](std::string_view words) { return Command(replica, words); });
   }
 
   // Returns what the tool and the cluster have seen of a primary that is away.
@@ -547,8 +524,12 @@ class OutageFinder {
       if (!best) return {.code = "no-primary", .text = away + "."};
       if (!Loaders(shard).empty()) return AwaitsLoad(shard, away + ", and must not be started yet");
       const bool has_ended = report(primary).error.find("refused") != std::string::npos;
+      const std::string_view election =
+          CopiesShardMember(report(*best))
+              ? ". It is a member of a shard, whose failover this copy does not follow. "
+              : ", and only a cluster elects another. ";
       return {.code = "no-primary",
-              .text = away + ", and only a cluster elects another. " + CopyOf(*best),
+              .text = fmt::format("{}{}{}", away, election, CopyOf(*best)),
               .steps = StandaloneSteps(name(primary), *best, !has_ended)};
     }
     if (!status_.nodes[primary].suspected) {
@@ -751,8 +732,6 @@ class OutageFinder {
   static constexpr const char* kLostNodesRisk =
       "the writes that only the lost nodes have. While those nodes run and reach none of these, a "
       "shard can have two primaries, and the writes of the old one are lost";
-  static constexpr const char* kRestartRisk =
-      "every key that a primary's files lack: if it starts empty, it empties its replicas";
 
   const ClusterStatus& status_;
   const Layout& layout_;

@@ -7,6 +7,7 @@
 #include <string>
 #include <vector>
 #include "net/status/tool/problems.h"
+#include "net/status/tool/standbys.h"
 #include "net/status/tool/status_text.h"
 #include "net/wire/json_text.h"
 #include "net/wire/utc_time.h"
@@ -153,6 +154,15 @@ JsonText FailoverJson(const ClusterStatus& status, const Failover& failover) {
        {"duration_ms", failover.duration_ms < 0 ? JsonText(nullptr) : failover.duration_ms}});
 }
 
+JsonText StandbyJson(const ClusterStatus& status, const StandbyLink& link) {
+  return JsonObject({{"node", status.nodes[link.node].name},
+                     {"side", link.is_source ? "source" : "standby"},
+                     {"peer", link.peer},
+                     {"state", link.state},
+                     {"lag_s", OrNull(link.lag_s)},
+                     {"lag_bytes", OrNull(link.lag_bytes)}});
+}
+
 JsonText KeyGroupJson(const GroupReport& row) {
   return JsonObject({{"group", row.group.name},
                      {"policy", config::GroupPolicyName(row.group.policy)},
@@ -192,6 +202,7 @@ std::string StatusJson(const ClusterStatus& status) {
        {"nodes", JsonArray(NodeRows(status), of_status(NodeJson))},
        {"key_groups", status.key_groups ? JsonArray(*status.key_groups, KeyGroupJson) : nullptr},
        {"prefixes", status.prefixes ? JsonArray(status.prefixes->rows, PrefixJson) : nullptr},
+       {"standbys", JsonArray(StandbyLinks(status), of_status(StandbyJson))},
        {"votes", VotesJson(status)},
        {"losses", JsonArray(status.losses, of_status(LossJson))},
        {"failovers", JsonArray(status.failovers, of_status(FailoverJson))}});

@@ -8,11 +8,14 @@
 #include <map>
 #include <utility>
 #include "absl/strings/str_split.h"
+#include "engine/base/one_line.h"
+#include "engine/base/plain_text.h"
 #include "engine/cluster/slots/slot_migration.h"
 #include "engine/elastic/round.h"
 #include "engine/families/server/info.h"
 #include "net/status/tool/key_usage.h"
 #include "net/status/tool/problems.h"
+#include "net/status/tool/standbys.h"
 #include "net/wire/utc_time.h"
 
 namespace norn::net::status {
@@ -26,15 +29,8 @@ constexpr size_t kShownProblemsMax = 8;
 constexpr size_t kShownLossesMax = 6;
 constexpr size_t kNamedPlacesMax = 4;
 constexpr size_t kShownTiersMax = 6;
+constexpr size_t kShownStandbysMax = 6;
 constexpr size_t kShownFailoversMax = 4;
-
-std::string AgeText(int64_t seconds) {
-  constexpr int64_t kMinute = 60, kHour = 3600, kDay = 86'400;
-  if (seconds < 2 * kMinute) return fmt::format("{} s", seconds);
-  if (seconds < 2 * kHour) return fmt::format("{} min", seconds / kMinute);
-  return seconds < 2 * kDay ? fmt::format("{} h", seconds / kHour)
-                            : fmt::format("{} d", seconds / kDay);
-}
 
 std::string MillisText(int64_t ms) {
   return ms < 1000 ? fmt::format("{} ms", ms)
@@ -200,10 +196,14 @@ std::vector<std::string> Shortened(std::vector<std::string> lines, size_t count)
 }
 
 // Nodes choose parts of the text, and it goes to a terminal.
-void AppendLine(std::string& out, std::string line) {
-  std::ranges::replace_if(
-      line, [](char c) { return c < ' ' || c > '~'; }, '?');
-  out += line.substr(0, line.find_last_not_of(' ') + 1) + '\n';
+void AppendLine(std::string& out, std::string_view line) {
+  line = line.substr(0, line.find_last_not_of(' ') + 1);
+  while (!line.empty()) {
+    const size_t bytes = Utf8CharacterBytes(line);
+    out += bytes == 0 || LeadingControlBytes(line) > 0 ? "?" : line.substr(0, bytes);
+    line.remove_prefix(std::max<size_t>(bytes, 1));
+  }
+  out += '\n';
 }
 
 void AppendWrapped(std::string& out, std::string line, const std::string& text) {
@@ -335,6 +335,8 @@ std::string Summary(const ClusterStatus& status) {
   if (status.shards.size() == 1)
     text = fmt::format("the {} {}", status.layout.is_cluster ? "shard" : "server",
                        serving == 1 ? "serves" : "does not serve");
+  if (serving == 1 && status.nodes[status.shards[0].primary()].report.is_standby())
+    text += " reads as a standby";
   if (!status.unassigned.empty())
     text += fmt::format(", {} slots have no owner", status.unassigned.count());
   // The cluster does not hear a node whose messages wait for its disk.
@@ -421,6 +423,8 @@ std::vector<std::string> SurvivalLines(const ClusterStatus& status) {
   }
   if (!survived.empty() && status.verdict != Verdict::kDown)
     lines.push_back(fmt::format("It survives the loss of {}.", fmt::join(survived, ", or of ")));
+  if (!status.survival_unknown.empty())
+    lines.push_back(fmt::format("No loss is known to be safe while {}.", status.survival_unknown));
   return lines;
 }
 
@@ -431,6 +435,14 @@ std::string FailoverLine(const ClusterStatus& status, const Failover& failover) 
                      status.NameOfId(failover.from),
                      failover.duration_ms < 0 ? "" : " in " + MillisText(failover.duration_ms),
                      kCauses.at(static_cast<size_t>(failover.cause)));
+}
+
+std::string AgeText(int64_t seconds) {
+  constexpr int64_t kMinute = 60, kHour = 3600, kDay = 86'400;
+  if (seconds < 2 * kMinute) return fmt::format("{} s", seconds);
+  if (seconds < 2 * kHour) return fmt::format("{} min", seconds / kMinute);
+  return seconds < 2 * kDay ? fmt::format("{} h", seconds / kHour)
+                            : fmt::format("{} d", seconds / kDay);
 }
 
 std::string BytesText(int64_t bytes) { return HumanBytes(static_cast<uint64_t>(bytes)); }
@@ -457,6 +469,7 @@ std::string StatusText(const ClusterStatus& status) {
   AppendTable(out, KeyPrefixTable(status));
   if (status.prefixes_are_late)
     out += "\nThe key prefixes are still being counted. A later status will list them.\n";
+  AppendSection(out, "Standbys", Shortened(StandbyLines(status), kShownStandbysMax));
   AppendSection(out, "Values on SSD", Shortened(TierLines(status), kShownTiersMax));
   AppendSection(out, "What it would survive", SurvivalLines(status));
   if (!status.failovers.empty()) out += "\nLast failovers\n";

@@ -45,6 +45,8 @@ std::vector<std::string> ExposureLines(const ClusterStatus& status);
 std::vector<std::string> TierLines(const ClusterStatus& status);
 std::vector<std::string> SurvivalLines(const ClusterStatus& status);
 std::string FailoverLine(const ClusterStatus& status, const Failover& failover);
+// Returns "90 s", "5 min", "23 h" or "3 d".
+std::string AgeText(int64_t seconds);
 std::string BytesText(int64_t bytes);
 std::string SlotsText(const SlotSet& slots);
 // Returns "2027-01-01 14:03:10 UTC".

@@ -41,6 +41,13 @@ bool TakesWrites(const NodeReport& primary) {
          primary.Number("sync_writes_refused") == 0;
 }
 
+// Requires that the node has accepted the connection.
+Outcome OutcomeOfError(const absl::Status& error) {
+  if (absl::IsUnauthenticated(error)) return Outcome::kDenied;
+  if (absl::IsResourceExhausted(error)) return Outcome::kFull;
+  return absl::IsPermissionDenied(error) ? Outcome::kProtected : Outcome::kSilent;
+}
+
 bool HasPrefixesToReport(const NodeReport& report) {
   return report.has_key_reports() && !report.is_endpoint && report.error.empty() &&
          report.Text("role") == "master" && (report.at.id.empty() || ClaimsSlots(report));
@@ -61,7 +68,7 @@ class Survey {
     Await();
     for (NodeReport& report : reports_) {
       const Position goal = positions_[report.Text("master_replid")];
-      if (report.Text("master_link_status") == "up" &&
+      if (report.Text("master_link_status") == "up" && !report.is_standby() &&
           report.Number("slave_repl_offset") < goal.offset)
         Spawn([this, &report, goal] { report.is_lagging = StaysBehind(report, goal); });
       if (target_.wants_prefixes && HasPrefixesToReport(report))
@@ -148,7 +155,7 @@ class Survey {
                                  std::min(until_, env_.clock().Now() + kNodeAnswersWithin));
     if (!link.ok()) {
       report.error = MessageOf(link.status());
-      if (absl::IsUnauthenticated(link.status())) report.outcome = Outcome::kDenied;
+      if (report.outcome == Outcome::kSilent) report.outcome = OutcomeOfError(link.status());
       if (report.outcome == Outcome::kSilent)
         report.error =
             "it accepts connections and does not answer. Ask another node, or give --tls for a TLS "
@@ -215,7 +222,8 @@ class Survey {
     const Reply state = in_cluster ? link.Ask({"CLUSTER", "INFO"}) : Reply();
     const Reply info = link.Ask({"INFO"});
     for (const Reply* reply : {&state, &info}) {
-      if (reply->IsError()) report.error = reply->text.substr(0, kErrorBytesMax);
+      if (reply->IsError() && report.error.empty())
+        report.error = reply->text.substr(0, kErrorBytesMax);
       if (!reply->IsError()) report.fields.merge(ParseInfoFields(reply->text));
     }
     if (report.Text("role") == "master") {
@@ -254,12 +262,11 @@ class Survey {
     report.prefixes_are_late = !link->status().ok();
   }
 
+  // A standby's source is another deployment, with a status of its own.
   void FollowReplication(const NodeReport& report) {
-    if (!report.Text("master_host").empty())
+    if (!report.Text("master_host").empty() && !report.is_standby())
       Add({AddressText(report.Text("master_host"), report.Number("master_port"))});
-    for (size_t i = 0; report.fields.contains(fmt::format("slave{}", i)); ++i) {
-      std::map<std::string, std::string> replica =
-          absl::StrSplit(report.Text(fmt::format("slave{}", i)), absl::ByAnyChar(",="));
+    for (InfoFields& replica : report.NumberedLines("slave")) {
       // redis-cli --rdb has no port.
       if (const int64_t port = ParseInt64(replica["port"]).value_or(0); port > 0)
         Add({AddressText(replica["ip"], port)});
@@ -289,6 +296,17 @@ std::string NodeReport::Text(std::string_view field) const {
 int64_t NodeReport::Number(std::string_view field) const {
   constexpr int64_t kSummableMax = int64_t{1} << 52;
   return std::clamp<int64_t>(ParseInt64(Text(field)).value_or(0), 0, kSummableMax);
+}
+
+std::vector<InfoFields> NodeReport::NumberedLines(std::string_view prefix) const {
+  std::vector<InfoFields> lines;
+  for (;;) {
+    const auto line = fields.find(fmt::format("{}{}", prefix, lines.size()));
+    if (line == fields.end()) return lines;
+    const std::map<std::string, std::string> parts =
+        absl::StrSplit(line->second, absl::ByAnyChar(",="));
+    lines.emplace_back(parts.begin(), parts.end());
+  }
 }
 
 std::string NodeReport::ShortError() const {

@@ -41,16 +41,27 @@ struct NodeAddress {
 };
 
 struct NodeReport {
-  enum class Outcome : uint8_t { kNoConnection, kSilent, kDenied, kOtherNode, kAnswered };
+  enum class Outcome : uint8_t {
+    kNoConnection,
+    kSilent,
+    kFull,       // it has no room for another client
+    kProtected,  // protected mode refuses the tool's machine
+    kDenied,     // it refuses the login or a command
+    kOtherNode,
+    kAnswered
+  };
 
   // Both are empty or 0 for a field that the node lacks.
   std::string Text(std::string_view field) const;
   int64_t Number(std::string_view field) const;
+  // Returns the lines PREFIX0, PREFIX1 and so on of INFO, each of the form name=value,name=value.
+  std::vector<InfoFields> NumberedLines(std::string_view prefix) const;
   // Returns `error` for a sentence that has named the node, and has said whether it answers.
   std::string ShortError() const;
   // Returns the number of keys in all databases; nullopt if the node has not answered INFO.
   std::optional<int64_t> Keys() const;
   bool is_forgotten() const { return Text("cluster_recovery_wait") == "forgotten"; }
+  bool is_standby() const { return fields.contains("standby_state"); }
   // Tells whether the node is known to have MEMORY GROUPS and MEMORY PREFIXES.
   bool has_key_reports() const { return fields.contains("status_key_groups"); }
   bool has_key_groups() const { return Number("status_key_groups") > 0; }

@@ -4,12 +4,15 @@
 #include <fmt/ranges.h>
 #include <algorithm>
 #include <map>
+#include <ranges>
 #include <span>
 #include <string>
 #include <string_view>
 #include <vector>
 #include "net/peer/key_report_replies.h"
 #include "net/status/tool/problems.h"
+#include "net/status/tool/standbys.h"
+#include "net/status/tool/status_text.h"
 
 namespace norn::net::status {
 namespace {
@@ -41,9 +44,43 @@ constexpr std::string_view kError = "error";
 
 constexpr int64_t kArchiveLagMsMax = 60'000;
 
+// A certificate gets a note in its last month, and makes the verdict DEGRADED in its last week.
+constexpr int64_t kSecondsPerDay = 86'400;
+constexpr int64_t kCertificateNotedS = 30 * kSecondsPerDay;
+constexpr int64_t kCertificateUrgentS = 7 * kSecondsPerDay;
+
+struct CertificateKind {
+  std::string_view field;  // as in tls_server_cert_serial
+  std::string_view subject;
+  std::string_view advice;
+};
+
+// clang-format off
+constexpr CertificateKind kCertificateKinds[] = {
+    {"server", "The server certificate", "Renew tls-cert-file, since clients refuse an expired certificate."},
+    {"alt", "The second server certificate", "Renew tls-alt-cert-file, since clients refuse an expired certificate."},
+    {"client", "The client certificate", "Renew tls-client-cert-file, since other nodes refuse an expired certificate."},
+    {"ca", "A CA certificate", "Renew it, or remove it from tls-ca-cert-file or tls-ca-cert-dir if it has signed nothing that is in use."},
+};
+// clang-format on
+
 bool IsDenied(const Subject& s) { return s.report.outcome == NodeReport::Outcome::kDenied; }
-bool IsOutOfReach(const Subject& s) { return s.state == NodeState::kUnasked && !IsDenied(s); }
+bool IsOutOfReach(const Subject& s) {
+  return s.state == NodeState::kUnasked && s.report.outcome == NodeReport::Outcome::kNoConnection;
+}
 bool Syncs(const Subject& s) { return s.report.Number("master_sync_in_progress") == 1; }
+
+// The tool's own connection may have taken the last place, or a reserved one.
+bool HasNoRoomForClients(const Subject& s) {
+  const int64_t limit = s.report.Number("maxclients");
+  return limit > 0 && s.report.Number("connected_clients") >= limit;
+}
+
+bool HasWaitingEndpoint(const Subject& s) {
+  return s.all_serve && s.node.up && s.report.fields.contains("status_unreached") &&
+         (s.report.Text("cluster_shared_current") == "0" ||
+          s.report.Text("cluster_routes_known") == "0");
+}
 
 bool LacksAof(const Subject& s) {
   return s.report.Text("aof_first_rewrite") == "failed" &&
@@ -158,7 +195,8 @@ void CompareSettings(ClusterStatus& status) {
 
 // clang-format off
 constexpr Warning kWarnings[] = {
-    {Severity::kDegraded, "silent", "No answer from", "", [](const Subject& s) { return s.state == NodeState::kSilent; }, kError},
+    {Severity::kDegraded, "silent", "No answer from", "Start each such node again, or repair the network. If one is lost for good, see \"Replace a lost node\" in recovery.md.", [](const Subject& s) { return s.state == NodeState::kSilent && s.all_serve; }, kError},
+    {Severity::kDegraded, "silent", "No answer from", "Follow the steps above first, because a start can replace the only copy of some writes. Then ask again.", [](const Subject& s) { return s.state == NodeState::kSilent && !s.all_serve; }, kError},
     {Severity::kDegraded, "node-busy", "A slow command or a slow disk delays the answers and votes of", "SLOWLOG GET there shows a slow command afterwards.", [](const Subject& s) { return s.state == NodeState::kBusy && s.node.line.slots.empty(); }},
     {Severity::kDegraded, "replaced", "A node with another id has taken the address of", "If the old node cannot return, let the new one join. Send CLUSTER FORGET of the old id only when it has no slots.", [](const Subject& s) { return s.state == NodeState::kReplaced; }},
     {Severity::kDegraded, "cut-off", "The cluster does not hear", "Check the port of the cluster bus, and cluster-secret.", [](const Subject& s) { return s.state == NodeState::kCutOff && !s.node.cannot_save; }},
@@ -166,10 +204,15 @@ constexpr Warning kWarnings[] = {
     {Severity::kDegraded, "disagrees", "Other owners of slots are seen by", "If that outlasts a failover or a slot move, check the links on the cluster bus.", [](const Subject& s) { return s.state == NodeState::kDisagrees && !s.has_rivals; }},
     {Severity::kDegraded, "sees-down", "Clients still get CLUSTERDOWN from", "", [](const Subject& s) { return s.all_serve && s.node.up && s.report.Text("cluster_state") == "fail"; }},
     {Severity::kDegraded, "denied", "The login, INFO or CLUSTER INFO is refused by", "", IsDenied, kError},
-    {Severity::kDegraded, "unasked", "Only the cluster reaches", "Run this command in the nodes' network.", [](const Subject& s) { return IsOutOfReach(s) && !s.through_endpoint; }, kError},
+    {Severity::kDegraded, "clients-full", "New clients are refused, and so is this tool, by", "Look for a client that leaks connections, and close some. Then raise maxclients or the memory limit there, if the clients need that.", [](const Subject& s) { return s.report.outcome == NodeReport::Outcome::kFull; }, kError},
+    {Severity::kDegraded, "clients-full", "The limit of clients is reached on", "Look in CLIENT LIST for a client that leaks connections, or raise maxclients.", HasNoRoomForClients, "maxclients"},
+    {Severity::kDegraded, "protected-mode", "Protected mode refuses other machines, and so this tool, on", "Set a password there, or run this command on that machine.", [](const Subject& s) { return s.report.outcome == NodeReport::Outcome::kProtected; }},
+    {Severity::kDegraded, "stopping", "A shutdown is in progress on", "Wait for it to end, or call it off with SHUTDOWN ABORT.", [](const Subject& s) { return s.report.Number("status_shutting_down") == 1; }},
+    {Severity::kDegraded, "endpoint-waits", "The endpoint lacks the cluster's routes, users or settings on", "After a start, wait a few seconds. Otherwise repair the network to the other nodes.", HasWaitingEndpoint},
+    {Severity::kDegraded, "unasked", "Only the cluster reaches", "Run this command in the nodes' network. A node at maxclients also ends a TLS handshake.", [](const Subject& s) { return IsOutOfReach(s) && !s.through_endpoint; }, kError},
     {Severity::kDegraded, "replica-busy", "INFO is not answered by", "", [](const Subject& s) { return s.state == NodeState::kUp && s.node.line.slots.empty() && !s.report.error.empty(); }, kError},
     {Severity::kDegraded, "full-sync", "A full sync or a load runs on", "", [](const Subject& s) { return s.node.up && !s.node.is_primary() && (Syncs(s) || s.node.loading); }},
-    {Severity::kDegraded, "link-down", "Replication is interrupted on", "If its primary is up, the replica's log names the cause.", [](const Subject& s) { return s.node.up && s.node.link_broken && !Syncs(s) && !s.node.loading; }, "master_link_error"},
+    {Severity::kDegraded, "link-down", "Replication is interrupted on", "If its primary is up, the replica's log names the cause.", [](const Subject& s) { return s.node.up && s.node.link_broken && !Syncs(s) && !s.node.loading && !s.report.is_standby(); }, "master_link_error"},
     {Severity::kDegraded, "replica-lag", "Writes that are over a second old are not confirmed by", "Check the replica's network, disk and load. A failover can lose those writes.", [](const Subject& s) { return s.report.is_lagging; }},
     {Severity::kDegraded, "single-copy", "No replica confirms the writes of", "Start or add a replica.", [](const Subject& s) { return s.report.Text("sync_state") == "ok" && s.report.Text("sync_replicas") == "0" && s.has_replicas; }},
     {Severity::kDegraded, "no-aof", "The AOF could not be created, so a crash loses the writes since the last snapshot, on", "Make room for two more snapshots in the data directory, and let the node write there. It tries again by itself, and its log names the cause. CONFIG SET appendonly no accepts the loss.", LacksAof},
@@ -190,7 +233,7 @@ constexpr Warning kWarnings[] = {
     {Severity::kNote, "slots-out", "Slots are moving from", "", [](const Subject& s) { return s.report.Number("slot_migrations_out") > 0; }, "slot_migrations_out_slots"},
     {Severity::kNote, "slots-in", "Slots are moving to", "", [](const Subject& s) { return s.node.is_primary() && s.report.Number("slot_migrations_in") > 0; }},
     {Severity::kNote, "open-slots", "A key-by-key move is open on", "CLUSTER NODES there shows the slot in brackets, and cluster.md how to complete it.", [](const Subject& s) { return s.node.is_primary() && !s.node.line.open_slots.empty(); }},
-    {Severity::kNote, "follows-outside", "A server outside the cluster is replicated by", "", [](const Subject& s) { return !s.node.line.slots.empty() && s.report.Number("cluster_follows_outside") == 1; }},
+    {Severity::kNote, "follows-outside", "A server outside the cluster is replicated by", "", [](const Subject& s) { return !s.node.line.slots.empty() && s.report.Number("cluster_follows_outside") == 1 && !s.report.is_standby(); }},
 };
 // clang-format on
 
@@ -226,6 +269,62 @@ void FindFullGroups(ClusterStatus& status) {
                              group, status.NamesOf(nodes)),
          .steps = {{"Delete keys of that group, or raise its cap in key-groups."}}});
   }
+}
+
+// Returns "from a to b, c; from d to e" for the first few nodes from which links are missing.
+std::string LinksText(const ClusterStatus& status, std::span<const MissingLink> links) {
+  constexpr size_t kNamedSourcesMax = 4;
+  std::map<size_t, std::vector<size_t>> targets;
+  for (const MissingLink& link : links) targets[link.from].push_back(link.to);
+  std::vector<std::string> parts;
+  for (const auto& [from, to] : targets | std::views::take(kNamedSourcesMax))
+    parts.push_back(fmt::format("from {} to {}", status.nodes[from].name, status.NamesOf(to)));
+  if (targets.size() > parts.size())
+    parts.push_back(fmt::format("from {} more", targets.size() - parts.size()));
+  return fmt::format("{}", fmt::join(parts, "; "));
+}
+
+void ReportCuts(ClusterStatus& status) {
+  if (!status.endpoint_cuts.empty()) {
+    status.problems.push_back(
+        {Severity::kDegraded,
+         "endpoint-cut",
+         fmt::format("An endpoint does not serve all slots, because it has no working link {}.",
+                     LinksText(status, status.endpoint_cuts)),
+         {{"Repair the network to the primary's client port. If the primary refuses the link, the "
+           "endpoint's log says why."}}});
+  }
+  if (!status.bus_cuts.empty()) {
+    status.problems.push_back(
+        {Severity::kDegraded,
+         "bus-cut",
+         fmt::format("Pings on the cluster bus get no answer {}.",
+                     LinksText(status, status.bus_cuts)),
+         {{"Repair the network between them, or wait a few seconds after a start. A failover may "
+           "need that link."}}});
+  }
+}
+
+// Adds a line for the nodes whose certificate of that kind has between `from_s` and `until_s` left.
+void FindEndingCertificates(ClusterStatus& status, const CertificateKind& kind, Severity severity,
+                            int64_t from_s, int64_t until_s) {
+  const std::string serial_field = fmt::format("tls_{}_cert_serial", kind.field);
+  const std::string left_field = fmt::format("tls_{}_cert_expires_in_seconds", kind.field);
+  const auto left_s = [&](size_t i) { return status.nodes[i].report.Number(left_field); };
+  const std::vector<size_t> nodes = status.NodesWhere([&](size_t i) {
+    const std::string serial = status.nodes[i].report.Text(serial_field);
+    return !serial.empty() && serial != "none" && left_s(i) >= from_s && left_s(i) < until_s;
+  });
+  if (nodes.empty()) return;
+  const int64_t first_s = left_s(std::ranges::min(nodes, {}, left_s));
+  status.problems.push_back(
+      {severity,
+       "certificate",
+       fmt::format("{} {} on {}.", kind.subject,
+                   first_s == 0 ? "has expired" : "expires in " + AgeText(first_s),
+                   status.NamesOf(nodes)),
+       {{fmt::format("{} norn reloads changed files within tls-auto-reload-interval.",
+                     kind.advice)}}});
 }
 
 // The bus refuses releases before 0.7.0. No node's view then holds for all, so the status promises no survival.
@@ -280,6 +379,13 @@ void FindWarnings(ClusterStatus& status) {
          fmt::format("{} {}{}.", warning.text, status.NamesOf(nodes), detail)});
     if (!warning.advice.empty()) status.problems.back().steps = {{std::string(warning.advice)}};
   }
+  ReportCuts(status);
+  for (const CertificateKind& kind : kCertificateKinds) {
+    FindEndingCertificates(status, kind, Severity::kDegraded, 0, 1);
+    FindEndingCertificates(status, kind, Severity::kDegraded, 1, kCertificateUrgentS);
+    FindEndingCertificates(status, kind, Severity::kNote, kCertificateUrgentS, kCertificateNotedS);
+  }
+  FindStandbyProblems(status);
   FindFullGroups(status);
   CompareSettings(status);
   FindRefusedReleases(status);
