@@ -19,12 +19,12 @@ ExclusiveFunction LongReads, BigValues, BigSlots, FirstAndLastSlots, Contention,
     ParallelApply, UndeclaredKeys, Memory, MemoryBudget, Housekeeping, Caches, Subscribers,
     Functions, Scans, Edits, DamagedFiles, Connections, MovingClients, Users, Certificates,
     Refusals, ClusterOptions, SharedState, Metering, TypedSlots, Addresses, Seeds, Passwords,
-    Survival, DeadLinks, FullVoter, OrderWaits, WitnessVotes, EmptyPrimaries, LogSwitches,
-    DataTranscripts, ServerSessions, ClusterSessions, SyncWindows, SyncChanges, SyncMassLoss,
-    SyncMinimum, SyncOldNodes, SyncForced, SyncVoters, SyncExpiry, SyncCleanSlots, SyncOff,
-    SearchCluster, SearchDefinitions, SearchFailover, SearchGraph, SearchQueries, SearchLongQueries,
-    SeriesCluster, SeriesQueries, ArchiveOwners, RequestSessions, LeaseSessions, Script, Batches,
-    MovingListeners;
+    Survival, StatusAgainstTruth, DeadLinks, FullVoter, OrderWaits, WitnessVotes, EmptyPrimaries,
+    LogSwitches, DataTranscripts, ServerSessions, ClusterSessions, SyncWindows, SyncChanges,
+    SyncMassLoss, SyncMinimum, SyncOldNodes, SyncForced, SyncVoters, SyncExpiry, SyncCleanSlots,
+    SyncOff, SearchCluster, SearchDefinitions, SearchFailover, SearchGraph, SearchQueries,
+    SearchLongQueries, SeriesCluster, SeriesQueries, ArchiveOwners, RequestSessions, LeaseSessions,
+    Script, Batches, MovingListeners;
 
 using ConcurrentFunction = void(Stage&);
 ConcurrentFunction RunKeyspaceClient, CheckKeyspace, WatchCommits, WatchDocuments, WatchJobs,
@@ -168,6 +168,9 @@ constexpr auto kWorkloads = std::to_array<WorkloadRow>({
      .settings = "node.threads=1 appendonly=yes target-sync-replicas=0|1 cluster.node_timeout=500ms..2s"},
     {.name = "survival", .exclusive = Survival, .needs = kCluster, .shards_min = 1, .tolerates = kNoFaults, .examines = "replies_true", .varies_links = true, .weight = 4,
      .settings = "drill.rounds=2 node.threads=1 appendonly=yes appendfsync=always target-sync-replicas=0|0|1|-1 cluster-require-full-coverage=yes|no cluster.shards=1..4 cluster.replicas=0|1|1|2|2 cluster.node_timeout=1s..2s"},
+    {.name = "status", .exclusive = StatusAgainstTruth, .needs = kCluster | kOwnEngine | kPlaintext, .shards_min = 1, .replicas_min = 1, .tolerates = kNoFaults, .examines = "replies_true", .weight = 60,
+     .settings = "drill.rounds=8 node.threads=1|1|2 appendonly=yes endpoint-port=6380 metrics-port=9121 metrics-bind=* target-sync-replicas=0|1|1|-1 cluster-single-shard=|yes cluster.shards=1 cluster.replicas=2 cluster.node_timeout=500ms..1s ; "
+                 "drill.rounds=3 node.threads=1 appendonly=yes endpoint-port=6380 metrics-port=9121 metrics-bind=* target-sync-replicas=0|1|1 cluster-require-full-coverage=yes|no cluster-allow-replica-migration=no cluster.shards=1|2|2|3 cluster.replicas=1 cluster.node_timeout=500ms..1s"},
     {.name = "dead_links", .exclusive = DeadLinks, .needs = kCluster | kOwnEngine | kPlaintext, .shards_min = 1, .replicas_min = 2, .tolerates = kNoFaults, .examines = "replies_true options_hold", .needs_backoff = true, .weight = 3,
      .settings = "node.threads=1..3 appendonly=yes endpoint-port=6380 endpoint-timeout=35000 target-sync-replicas=0|1 cluster-secret=|a-secret-of-the-scenario cluster.shards=1 cluster.replicas=2 cluster.node_timeout=2s"},
     {.name = "full_voter", .exclusive = FullVoter, .needs = kCluster | kOwnEngine | kPlaintext, .shards_min = 1, .replicas_min = 2, .tolerates = kNoFaults, .examines = "replies_true options_hold", .weight = 3,

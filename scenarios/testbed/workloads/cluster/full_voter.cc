@@ -13,6 +13,7 @@
 #include "scenarios/testbed/operations/steps/caller.h"
 #include "scenarios/testbed/run/site.h"
 #include "scenarios/testbed/workloads/models/copies.h"
+#include "scenarios/testbed/workloads/models/status_probes.h"
 
 namespace norn::scenarios::workloads {
 namespace {
@@ -38,7 +39,7 @@ class FullVoterDrill {
     BreakDisk(voter);
     site_.Kill(0);
     site_.Sleep(settled_);
-    const ClusterStatus status = AskStatus(3 - voter);
+    const ClusterStatus status = AskStatus(site_, 3 - voter);
     Judge(status, !AnyWrites(), "a replica is elected by a vote that is not saved");
     Judge(status, status.verdict == net::status::Verdict::kDown, "the shard is down");
     const std::string text = StatusText(status);
@@ -79,7 +80,7 @@ class FullVoterDrill {
   void CheckWarning(size_t broken) {
     site_.Sleep(settled_);
     const size_t other = (broken + 1) % site_.nodes();
-    const ClusterStatus status = AskStatus(other);
+    const ClusterStatus status = AskStatus(site_, other);
     Judge(status, site_.host(0).TakesWrites(), "the primary should go on serving");
     Judge(status,
           status.verdict == net::status::Verdict::kDegraded &&
@@ -99,15 +100,6 @@ class FullVoterDrill {
       if (caller_.Ask(node, "INCR n").ok()) return true;
     }
     return false;
-  }
-
-  ClusterStatus AskStatus(size_t node) {
-    net::status::Target target{site_.AddressOf(node)};
-    target.dialer.connect = [this](std::string_view address, Instant deadline) {
-      return site_.env().network().Connect(address, deadline);
-    };
-    return net::status::StatusOf(target, net::status::SurveyNodes(site_.env(), target),
-                                 site_.env().clock().Wall());
   }
 
   void Judge(const ClusterStatus& status, bool holds, std::string_view claim) {

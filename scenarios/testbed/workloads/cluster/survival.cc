@@ -13,6 +13,7 @@
 #include "scenarios/testbed/run/link.h"
 #include "scenarios/testbed/run/run.h"
 #include "scenarios/testbed/run/site.h"
+#include "scenarios/testbed/workloads/models/status_probes.h"
 
 namespace norn::scenarios::workloads {
 namespace {
@@ -61,33 +62,17 @@ class SurvivalDrill {
       // The status does not count on a replica that comes later from another shard.
       Set(node, "cluster-allow-replica-migration", "no");
     }
-    if (layout.replicas == 2 && site_.prng().OneIn(3)) MakeWitness(site_.nodes() - 1);
-  }
-
-  void MakeWitness(size_t node) {
-    const Words forget = {"CLUSTER", "FORGET", Link(site_, node).Call("CLUSTER MYID").text};
-    Link(site_, node).Call("CLUSTER RESET HARD");
-    for (size_t other = 0; other < node; ++other)
-      Link(site_, other, Link::Errors::kAllPass).Call(forget);
-    site_.host(node).SetOption("cluster-witness", "yes");
-    site_.Kill(node);
-    site_.Start(node);
-    Link(site_, 0).Call(Args("CLUSTER MEET {} {}", site_.host(node).node()->ip(), kServerPort));
+    if (layout.replicas == 2 && site_.prng().OneIn(3)) MakeLastNodeWitness(site_);
   }
 
   ClusterStatus Ask() {
     size_t node = site_.DrawNode();
     while (lost_.contains(node)) node = site_.DrawNode();
-    net::status::Target target{site_.AddressOf(node)};
-    target.dialer.connect = [this](std::string_view address, Instant deadline) {
-      return site_.env().network().Connect(address, deadline);
-    };
-    if (site_.settings().users) target.dialer.credentials = {{"admin", "admin-password"}};
     const Instant began = site_.Now();
-    const auto reports = net::status::SurveyNodes(site_.env(), target);
+    ClusterStatus status = AskStatus(site_, node);
     site_.Judge(CheckId::kRepliesTrue,
                 site_.Now() - began < Duration::Seconds(3) ? "" : "status: it takes over 3 s");
-    return net::status::StatusOf(target, reports, site_.env().clock().Wall());
+    return status;
   }
 
   void AwaitHealthy() {

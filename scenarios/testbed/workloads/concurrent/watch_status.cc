@@ -1,11 +1,15 @@
 // Each node of a cluster is asked how it is, and is then given a write. A state changes between two questions now and then, so only
 // a contradiction that lasts is a failure.
+//
+// With endpoints, the status is also taken at drawn moments: HEALTHY means that every endpoint serves, and so does /ready of each node.
 
+#include <map>
 #include <optional>
 #include <vector>
 
 #include "scenarios/testbed/workloads/concurrent/watchers.h"
 #include "scenarios/testbed/workloads/models/remote_storage.h"
+#include "scenarios/testbed/workloads/models/status_probes.h"
 
 namespace norn::scenarios::workloads {
 namespace {
@@ -88,6 +92,7 @@ class StatusWatch {
     if (answer.status == 0 || answer.body.ends_with("shutting down\n")) return std::nullopt;
     if (answer.body.find("rebuilding search indexes") != std::string::npos) return std::nullopt;
     if (answer.body.starts_with("cannot reach node")) return std::nullopt;  // INFO does not tell
+    if (answer.body.starts_with("too few votes")) return std::nullopt;  // cluster_state stays ok
     return answer.status == 200;
   }
 
@@ -100,11 +105,59 @@ class StatusWatch {
   Instant since_;
 };
 
+// Compares the verdict and /ready with a read through each endpoint.
+class EndpointClaims {
+ public:
+  explicit EndpointClaims(Stage& stage) : stage_(stage), site_(stage.site) {}
+
+  void Run() {
+    std::vector<size_t> nodes = site_.PresentNodes();
+    std::erase_if(nodes, [this](size_t node) { return !HasEndpoint(site_, node); });
+    if (nodes.empty() || site_.scenario().HasReleases()) return;
+    for (; !stage_.ended; site_.Sleep(Duration::Millis(site_.prng().Between(100, 900)))) {
+      const Instant asked = site_.Now();
+      const bool is_healthy =
+          AskStatus(site_, site_.DrawNode()).verdict == net::status::Verdict::kHealthy;
+      site_.Together(nodes.size(), [&](size_t i) { Probe(nodes[i], is_healthy, asked); });
+    }
+  }
+
+ private:
+  void Probe(size_t node, bool is_healthy, Instant asked) {
+    const Words read = {"EXISTS", stage_.tags[kWatchedTag] + "status"};
+    const std::optional<Reply> reply = AskEndpoint(site_, node, read, kStatusTimeout);
+    const bool fails = !reply || (reply->IsError() && ErrorCode(reply->text) == "CLUSTERDOWN");
+    // If the primary itself does not answer, no other endpoint would serve better.
+    const bool is_ready_alone =
+        fails && HttpGet(site_, node, "/ready", kStatusTimeout).status == 200 &&
+        TagClient(site_, kStatusTimeout).ReadAtPrimary(kWatchedTag, read).ok();
+    Judge(healthy_since_[node], fails && is_healthy, asked, kHeldWritesMax,
+          fmt::format("status: it is HEALTHY, and the endpoint of node{} does not serve", node));
+    Judge(ready_since_[node], is_ready_alone, asked, ReadyFailsWithin(site_),
+          fmt::format("status: node{} is /ready, and only its endpoint does not serve", node));
+  }
+
+  // `since`: when the contradiction was first seen. A node that is slow is not down.
+  void Judge(std::optional<Instant>& since, bool contradicts, Instant asked, Duration limit,
+             const std::string& message) {
+    const bool is_slow = AnyAppliesSince(stage_.disruptions, cost::kSlow, asked);
+    since = contradicts && !is_slow ? std::optional(since.value_or(site_.Now())) : std::nullopt;
+    const bool lasts = since && asked - *since > limit && !stage_.CannotHeal();
+    site_.Judge(CheckId::kOptionsHold, lasts ? message : "");
+  }
+
+  Stage& stage_;
+  Site& site_;
+  std::map<size_t, std::optional<Instant>> healthy_since_;  // by node
+  std::map<size_t, std::optional<Instant>> ready_since_;
+};
+
 }  // namespace
 
 void WatchStatus(Stage& stage) {
   if (!stage.site.is_cluster()) return;
-  stage.site.Together(stage.site.nodes(), [&stage](size_t node) {
+  stage.site.Together(stage.site.nodes() + 1, [&stage](size_t node) {
+    if (node == stage.site.nodes()) return EndpointClaims(stage).Run();
     for (StatusWatch watch(stage, node); !stage.ended; stage.site.Sleep(kStatusPause)) {
       watch.Round();
     }
