@@ -8,8 +8,9 @@ import unittest
 from pathlib import Path
 
 from certificates import Certificates
-from harness import NORN, ROOT, FolderCase
-from wire import encode
+from cluster import free_node_port
+from harness import HOST, NORN, ROOT, FolderCase, free_port, wait_for
+from wire import Wire, encode
 
 
 class CheckCase(FolderCase):
@@ -27,6 +28,61 @@ class CheckCase(FolderCase):
         said = self.tool("--check", *words, code=1)
         self.assertNotIn("sesame", said)
         return sorted(line.split(": ")[0] for line in said.splitlines()[:-1])
+
+
+class Restarts(CheckCase):
+    def running(self, text, port=None):
+        """Starts a server from the file norn.conf alone, and returns its address and a connection."""
+        port = port or free_port()
+        self.write("norn.conf", f"port {port}\nbind {HOST}\nthreads 1\ndir {self.folder}\nlogfile norn.log\n{text}")
+        process = subprocess.Popen([NORN, "norn.conf"], cwd=self.folder)
+        self.addCleanup(process.wait)
+        self.addCleanup(process.kill)
+        log = Path(self.path("norn.log"))
+        wait_for(lambda: log.exists() and "Ready to accept" in log.read_text(encoding="utf-8"), "the server has started")
+        wire = Wire((HOST, port))
+        self.addCleanup(wire.close)
+        return f"{HOST}:{port}", wire
+
+    def changes(self, at, *more):
+        return self.tool("--check", "norn.conf", at, *more, code=0).splitlines()[2:]
+
+    def test_unsaved_changes_and_edits_are_listed_without_secrets(self):
+        at, wire = self.running("requirepass sesame\nmaxmemory 50%\nuser app on >sesame ~app:* +get\n")
+        self.assertIn("would change no option and no user", self.tool("--check", "norn.conf", at, code=0))
+        wire.run("AUTH", "sesame")
+        wire.run("CONFIG", "SET", "timeout", "7", "primaryauth", "sesame2")
+        wire.run("ACL", "SETUSER", "ann", "on", ">sesame3")
+        wire.run("ACL", "SETUSER", "app", "+set")
+        self.assertEqual(self.changes(at, "--hz", "20"), [
+            '  timeout: "7" -> "0"', '  hz: "10" -> "20"', '  primaryauth: (redacted) -> ""', "  user ann: removed",
+            "  user app: other rules or passwords"])
+        self.assertEqual(wire.run("CONFIG", "REWRITE"), "OK")
+        self.assertEqual(self.changes(f"redis://:sesame@{at}"), [])
+        self.assertNotIn("sesame", self.tool("--check", "norn.conf", at, "-a", "sesame4", code=2))
+
+    def test_what_was_set_through_an_endpoint_stays(self):
+        endpoint_port = free_port()
+        self.write("users.acl", "user app on nopass ~* +get\n")
+        at, wire = self.running(f"cluster-enabled yes\ncluster-single-shard yes\nendpoint-port {endpoint_port}\naclfile users.acl\n", free_node_port())
+        wire.run("CLUSTER", "ADDSLOTSRANGE", "0", "16383")
+        with Wire((HOST, endpoint_port)) as endpoint:
+            wait_for(lambda: endpoint.run("SET", "k", "v") == "OK", "the endpoint serves")
+            self.assertEqual(self.changes(at), [])
+            self.assertEqual(endpoint.run("CONFIG", "SET", "maxmemory-policy", "allkeys-lru"), "OK")
+            self.assertEqual(endpoint.run("ACL", "SETUSER", "ann", "on"), "OK")
+        self.assertEqual([line.split(" is ")[0] for line in self.changes(at)], ["  note: maxmemory-policy", "  note: user ann"])
+        wire.run("CONFIG", "SET", "maxmemory-policy", "allkeys-lfu")
+        self.assertEqual(self.changes(at)[0], '  maxmemory-policy: "allkeys-lfu" -> "allkeys-lru"')
+        self.assertIn("is an endpoint", self.tool("--check", "norn.conf", f"{HOST}:{endpoint_port}", code=2))
+
+    def test_a_node_that_does_not_tell_is_not_called_unchanged(self):
+        at, _ = self.running("user default on nopass ~* &* +@all -config\n")
+        said = self.tool("--check", "norn.conf", at, code=2)
+        self.assertIn("refuses CONFIG GET", said)
+        self.assertNotIn("no option", said)
+        self.assertIn("not compared", self.tool("--check", "norn.conf", f"{HOST}:{free_port()}", code=2))
+        self.assertIn("only a configuration file", self.tool("--check", "dump.rdb", at, code=1))
 
 
 class Configurations(CheckCase):

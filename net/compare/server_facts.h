@@ -1,5 +1,5 @@
 #pragma once
-// What a server reports about itself. It holds secrets (CONFIG GET, ACL LIST): only differences.h turns it into text.
+// What a server reports about itself. It holds secrets (CONFIG GET, ACL LIST): only differences.h and restart_changes.h print it.
 
 #include <cstdint>
 #include <functional>

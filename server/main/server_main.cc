@@ -474,8 +474,9 @@ int FailCommand(const Tool* tool, std::string_view message) {
   return tool != nullptr && tool->name == "--status" ? 2 : 1;
 }
 
-int CheckConfigFile(const Tool& tool, const std::string& path, config::CommandLine command_line,
+int CheckConfigFile(const Tool& tool, const ToolCall& call, config::CommandLine command_line,
                     const config::Variables& variables) {
+  const std::string& path = call.places.front();
   if (tool.name == "--repair") {
     PrintLine(path +
               ": a configuration file is not repaired, and is left unchanged. "
@@ -487,7 +488,7 @@ int CheckConfigFile(const Tool& tool, const std::string& path, config::CommandLi
   if (path != "-") command_line.file = path;
   return RunConfigCheck(command_line, command_line.from_stdin ? ReadStandardInput() : "",
                         {ReadFile, Glob, WorkingDirectory()}, variables,
-                        {local::IsParent, local::CheckParentOptions});
+                        {local::IsParent, local::CheckParentOptions}, call.login);
 }
 
 absl::Status CheckRenamesAndUsers(const config::Config& config) {
@@ -511,8 +512,10 @@ std::string ToolConfigError(const config::CommandLine& command_line, const ToolL
 int RunTool(const Tool& tool, const ToolCall& call, const config::CommandLine& command_line,
             const config::Variables& variables) {
   if ((tool.name == "--check" || tool.name == "--repair") && IsConfigFile(call.places.front())) {
-    return CheckConfigFile(tool, call.places.front(), command_line, variables);
+    return CheckConfigFile(tool, call, command_line, variables);
   }
+  if (tool.may_add_address && !call.login.servers.empty())
+    return FailCommand(&tool, "an address may follow only a configuration file that exists");
   if (tool.run == nullptr)
     return FailCommand(&tool, fmt::format("usage: norn-server {}", tool.name));
   const config::LoadReport loaded =

@@ -40,6 +40,7 @@
 #include "server/env/bind_names.h"
 #include "server/env/socket_address.h"
 #include "server/process/signals.h"
+#include "server/tools/restart_check.h"
 #include "server/tools/tool_node.h"
 
 namespace norn::server {
@@ -414,7 +415,7 @@ bool IsConfigFile(const std::string& path) {
 
 int RunConfigCheck(const config::CommandLine& command_line, std::string_view stdin_text,
                    const config::FileAccess& files, const config::Variables& variables,
-                   LocalProviderRules local) {
+                   LocalProviderRules local, const ToolLogin& login) {
   IgnoreNuisanceSignals();
   const std::string name = command_line.file.value_or("standard input");
   if (const std::string why = WhyNoConfig(stdin_text); !command_line.file && !why.empty()) {
@@ -440,7 +441,12 @@ int RunConfigCheck(const config::CommandLine& command_line, std::string_view std
     PrintLine(count == 0 ? name + ": the configuration is valid"
                          : fmt::format("{}: the configuration has {} error{}", name, count,
                                        count == 1 ? "" : "s"));
-    return count == 0 ? 0 : 1;
+    if (count > 0 || login.servers.empty()) return count == 0 ? 0 : 1;
+    if (!local.is_parent(report.config.options))
+      return RunRestartCheck(node.env(), report, files, login);
+    PrintLine(
+        "not compared: with elastic-provider local, the options are derived for each process");
+    return 2;
   });
 }
 

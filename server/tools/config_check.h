@@ -7,6 +7,7 @@
 
 #include "absl/status/status.h"
 #include "engine/config/file.h"
+#include "server/tools/tool_login.h"
 
 namespace norn::server {
 
@@ -19,9 +20,10 @@ struct LocalProviderRules {
 // Returns true if `path` is a configuration by its content or its name, or is "-" or a pipe.
 bool IsConfigFile(const std::string& path);
 
-// Prints the errors and a summary. Returns the exit code: 0 without errors, 1 with errors, and 2 if a pipe holds no configuration.
+// Prints the errors and a summary. If there are none and `login` has an address, goes on with RunRestartCheck. Returns the exit code:
+// 0 without errors, 1 with errors, and 2 if a pipe holds no configuration or the node cannot be compared.
 int RunConfigCheck(const config::CommandLine& command_line, std::string_view stdin_text,
                    const config::FileAccess& files, const config::Variables& variables,
-                   LocalProviderRules local);
+                   LocalProviderRules local, const ToolLogin& login);
 
 }  // namespace norn::server

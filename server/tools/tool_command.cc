@@ -8,6 +8,7 @@
 #include <string_view>
 #include <utility>
 
+#include "engine/base/number.h"
 #include "engine/base/suggestion.h"
 #include "engine/base/words.h"
 #include "engine/config/table.h"
@@ -72,14 +73,15 @@ absl::Status RefuseUrlWithLogin(std::string_view arg) {
     return absl::OkStatus();
   }
   return absl::InvalidArgumentError(
-      "a URL with a login is allowed only as the address after --status, --backup, --restore or "
-      "--compare");
+      "a URL with a login is allowed only as the address after --status, --backup, --restore, "
+      "--compare or --check FILE");
 }
 
 // The word after -a would become a value of the option before it, and errors would repeat it.
 absl::Status MisplacedPasswordFlag() {
   return absl::InvalidArgumentError(
-      "-a is a login for --status, --backup, --restore and --compare only. A server's password is "
+      "-a is a login for --status, --backup, --restore, --compare and --check FILE ADDRESS only. A "
+      "server's password is "
       "set with requirepass");
 }
 
@@ -211,7 +213,26 @@ void MoveToolToFront(const Tool& tool, Args* args) {
   }
 }
 
-absl::Status TakeToolArgs(const Tool& tool, Args* args, ToolCall* call) {
+// Tells whether the argument has the form of a server's address. A file's name hardly has it.
+bool IsServerAddress(const std::string& arg) {
+  const size_t colon = arg.rfind(':');
+  if (colon == std::string::npos || arg.starts_with('-')) return false;
+  return arg.starts_with("unix:") || arg.contains("://") || ParseUint64(arg.substr(colon + 1));
+}
+
+// If an address follows the tool's first argument, swaps the two, so that the address leads as for other tools. Returns whether it did.
+bool MoveAddressBeforePlace(Args* args) {
+  for (const size_t i : NonValues(*args)) {
+    if ((*args)[i].starts_with('-') && (*args)[i] != "-") continue;
+    if (i + 1 == args->size() || !IsServerAddress((*args)[i + 1])) return false;
+    std::swap((*args)[i], (*args)[i + 1]);
+    return true;
+  }
+  return false;
+}
+
+absl::Status TakeToolArgs(Tool tool, Args* args, ToolCall* call) {
+  if (tool.may_add_address && MoveAddressBeforePlace(args)) tool.addresses_max = 1;
   if (absl::Status status = TakeFlags(tool, args, call); !status.ok()) return status;
   MoveToolToFront(tool, args);
   if (tool.run != nullptr) args->erase(args->begin());

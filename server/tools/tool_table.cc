@@ -66,7 +66,7 @@ constexpr Tool kTools[] = {
     {"--backup", "ADDRESS DIR|URL [FLAGS] [CONFIG] [options]", "Saves a server or its whole cluster as of one moment, into an empty directory\nor to s3://BUCKET/PREFIX. Exit code: 0 done, 1 failed.", RunBackup, kBackupFlags, 1, 1},
     {"--restore", "ADDRESS DIR|URL|FILE.rdb... [FLAGS] [CONFIG] [options]", "Loads a backup, one moment of an archive, or RDB files into a running server\nor cluster, which must be empty by default. Exit code: 0 done, 1 failed.", RunRestore, kRestoreFlags, 1, 1, ".rdb"},
     {"--compare", "OLD_ADDRESS [NEW_ADDRESS] [FLAGS] [CONFIG] [options]", "Reports what would differ if the new server replaced the old one. With one\naddress, it estimates how much memory compression would save.\nExit code: 0 no difference, 1 failed, 2 the servers differ.", RunCompare, {}, 2},
-    {"--check", "PATH|URL [FLAGS] [CONFIG] [options]", "Verifies a configuration file, a snapshot, an AOF, a backup or an archive, and\nchanges nothing. For a configuration, it prints every error with its line.\nExit code: 0 intact, 1 damaged or wrong, 2 unable to tell.", RunCheck, kCheckFlags, 0, 1},
+    {"--check", "PATH|URL [ADDRESS] [FLAGS] [CONFIG] [options]", "Verifies a configuration file, a snapshot, an AOF, a backup or an archive, and\nchanges nothing. For a configuration, it prints every error with its line.\nWith ADDRESS, it also lists what a restart would change on that node.\nExit code: 0 intact, 1 damaged or wrong, 2 unable to tell.", RunCheck, kCheckFlags, 0, 1, "", true},
     {"--repair", "PATH [CONFIG] [options]", "Cuts off the damage that keeps a server from starting on a snapshot or an AOF.\nThat can lose data: copy the files, and stop the server first.\nExit code: 0 intact or repaired, 1 still damaged, 2 unable to tell.", RunRepair, {}, 0, 1},
     {"--list", "DIR|URL [FLAGS] [CONFIG] [options]", "Shows an archive's owners, the times that it can restore, and its marks.\nExit code: 0 done, 1 failed.", RunList, kListFlags, 0, 1},
     {"--forget", "DIR|URL OWNER|HISTORY [FLAGS] [CONFIG] [options]", "Deletes from an archive the data of a server or cluster that has stopped.\nExit code: 0 done, 1 failed.", RunForget, kForgetFlags, 0, 2},
@@ -104,7 +104,7 @@ std::string HelpOf(const Tool& tool) {
   std::string text = fmt::format("Usage: norn-server {}{}{}\n\n{}\n", tool.name,
                                  tool.arguments.empty() ? "" : " ", tool.arguments, tool.summary);
   text += FlagLines("Flags", tool.own_flags);
-  if (tool.addresses_max > 0) {
+  if (tool.addresses_max > 0 || tool.may_add_address) {
     text += FlagLines("Login and TLS", kLoginFlags);
     text +=
         "\nAn address is HOST:PORT or redis://[[USER]:PASSWORD@]HOST[:PORT]. The scheme\n"

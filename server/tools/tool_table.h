@@ -26,6 +26,8 @@ struct Tool {
   int places = 0;         // how many paths or names follow those
   std::string_view more_places =
       {};  // if not empty, further arguments with this suffix are places too
+  // One address may follow its place. The tool takes the flags for logins only then, because --user is also a server's directive.
+  bool may_add_address = false;
 };
 
 std::span<const Tool> Tools();
