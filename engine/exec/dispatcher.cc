@@ -5,6 +5,7 @@
 
 #include "engine/base/check.h"
 #include "engine/base/plant.h"
+#include "engine/base/words.h"
 #include "engine/command/errors.h"
 #include "engine/command/table.h"
 #include "engine/exec/admit/cold_gate.h"
@@ -67,6 +68,12 @@ bool BringsKeyUnderLag(const CommandSpec& spec, const ExecutorState& state) {
 bool ShouldDrain(const ByteBuffer& replies, const BudgetView& budget) {
   return IsMuch(replies) ||
          (replies.size() >= kScarceReplyBytes && budget.free_bytes < budget.budget_bytes / 2);
+}
+
+// Tells whether client libraries send this unknown command on every connection, and go on after its error. Counting those errors would
+// hide real ones, and a reply of OK would promise a feature.
+bool IsFeatureProbe(std::span<const std::string_view> words) {
+  return words.size() >= 2 && WordIs(words[0], "client") && WordIs(words[1], "maint_notifications");
 }
 
 bool MaySendMessages(const CommandSpec& spec) {
@@ -332,6 +339,9 @@ void Dispatcher::RunAdmitted(const CommandRef& command, Session& session, ReplyW
 }
 
 void Dispatcher::RefuseSingle(PreparedCommand& prepared, Session& session, ReplyWriter& reply) {
+  if (prepared.ref.spec == nullptr && !session.transaction.open &&
+      IsFeatureProbe(prepared.ref.Words()))
+    return reply.Error(prepared.refusal.text);
   const bool is_browser =
       prepared.ref.spec == nullptr && IsHttp(prepared.ref.words[0]) && session.handle != nullptr;
   if (!is_browser) return RefuseCommand(prepared, session, state_, runner_, reply);
