@@ -366,7 +366,7 @@ TEST_F(StatusOfReports, NamesStayText) {
 TEST_F(StatusOfReports, ZonesKeepTheirUtf8) {
   Create(1);
   layout_.nodes[0].line.availability_zone = "Zürich-東\xc2\x9b\xff";
-  EXPECT_THAT(StatusText(Of(Reports())), HasSubstr("Zürich-東???"));
+  EXPECT_THAT(StatusText(Of(Reports())), HasSubstr("Zürich-東?? "));
   EXPECT_THAT(StatusJson(Of(Reports())), HasSubstr(R"(Zürich-東\\xc2\\x9b\\xff)"));
 }
 
