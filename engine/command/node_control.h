@@ -75,6 +75,7 @@ struct CertificateFacts {
 
 struct TlsFacts {
   CertificateFacts server;
+  CertificateFacts alt = {};  // tls-alt-cert-file
   CertificateFacts client;
   CertificateFacts ca;  // the first of them to expire
   bool in_use = false;

@@ -116,6 +116,7 @@ void TlsEndpoint::Publish(const Settings& settings) {
     SpawnFiber(node_.env().executor(), [this] { WatchFiles(); });
   }
   node_.SetTlsFacts({.server = FactsOf(context->server()),
+                     .alt = FactsOf(context->alt()),
                      .client = FactsOf(context->client()),
                      .ca = FactsOf(context->ca()),
                      .in_use = true});

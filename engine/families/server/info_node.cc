@@ -246,6 +246,7 @@ std::string InfoTls(const InfoFacts& facts) {
         .Add(fmt::format("tls_{}_cert_expires_in_seconds", whose), there ? left_s : 0);
   };
   add("server", tls.server);
+  if (!tls.alt.serial.empty()) add("alt", tls.alt);
   add("client", tls.client);
   add("ca", tls.ca);
   return lines.Add("tls_handshakes_failed", facts.stats.totals.tls_handshakes_failed).Take();
