@@ -212,6 +212,7 @@ struct CommandSpec {
   bool simple_keys = false;
   bool movable_keys =
       false;  // the triple does not tell all keys; COMMAND INFO's flag "movablekeys"
+  bool several_keys = false;  // a call can have more than one key
 
   bool Has(CommandFlag flag) const { return (flags & flag) != 0; }
   // SUBSCRIBE and its kin: the only ones of their family that scripts may not call.

@@ -135,6 +135,8 @@ constexpr void SetLegacyRange(CommandSpec& command) {
   }
   const bool limited = command.key_spec_count > 0 && command.key_specs[0].limit != 0;
   command.simple_keys = command.first_key != 0 && !command.movable_keys && !limited;
+  command.several_keys =
+      command.key_spec_count > 0 && !(command.simple_keys && command.first_key == command.last_key);
 }
 
 // The categories written in the row and those that the flags imply.

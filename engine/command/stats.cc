@@ -45,6 +45,7 @@ void ExecutorStats::Add(const ExecutorStats& other) {
   if (commands.size() < other.commands.size()) commands.resize(other.commands.size());
   for (size_t i = 0; i < other.commands.size(); ++i) AddCommand(commands[i], other.commands[i]);
   for (const auto& [code, count] : other.errors) errors[code] += count;
+  for (const auto& [id, count] : other.cross_slot) cross_slot[id] += count;
   AddHttp(http, other.http);
   AddEndpointStats(endpoint, other.endpoint);
   commands_processed += other.commands_processed;

@@ -94,6 +94,8 @@ struct ExecutorStats {
   uint64_t repl_parallel_commands = 0;  // of the primary's stream
   uint64_t repl_throttled_us = 0;       // that writers have waited for a replica
   DefragStats defrag;
+  // By CommandSpec::id: the calls that a cluster would refuse with CROSSSLOT (exec/admit/cross_slot.h).
+  std::map<uint32_t, uint64_t> cross_slot;
 
   void Add(const ExecutorStats& other);
 };

@@ -9,6 +9,7 @@
 #include "engine/command/errors.h"
 #include "engine/command/table.h"
 #include "engine/exec/admit/cold_gate.h"
+#include "engine/exec/admit/cross_slot.h"
 #include "engine/exec/admit/gates.h"
 #include "engine/exec/admit/held_replies.h"
 #include "engine/exec/admit/redirect.h"
@@ -308,6 +309,7 @@ void Dispatcher::RunAdmitted(const CommandRef& command, Session& session, ReplyW
   }
   if (spec.placement == Placement::kDispatcher) {
     if (spec.Has(kSetsDurability)) return RunClientDurability(command, reply);
+    CountIfCrossSlot(command, session, state_);
     if (spec.Has(kRunsMulti)) return RunExec(command, gate_, session, state_, runner_, reply);
     return RunTransactionCommand(command, session, state_, runner_, reply);
   }

@@ -10,6 +10,7 @@
 #include "engine/base/knob.h"
 #include "engine/command/blocking.h"
 #include "engine/command/errors.h"
+#include "engine/exec/admit/cross_slot.h"
 #include "engine/exec/admit/few_partitions.h"
 #include "engine/exec/admit/gates.h"
 #include "engine/exec/admit/held_replies.h"
@@ -367,6 +368,7 @@ void SoloRunner::ReplyToBlocked(const BlockedCommand& blocked, Session& session,
       ++state_.stats.commands[command.spec->id].calls;
       ++state_.stats.commands_processed;
       Bill(state_, session, *command.spec, command.request_bytes, Duration());
+      CountIfCrossSlot(command, session, state_);
       return reply.NullArray();
   }
 }

@@ -119,6 +119,9 @@ class Comparer {
     for (const std::string& line : DescribeEstimate(*sample, EstimateCompression(*sample)))
       tell_(line);
     ReportUnownedSlots(*listed, "sampled");
+    ServerFacts facts;
+    facts.info = ReadInfo(*old, "stats");
+    if (const std::string line = DescribeCrossSlot(facts); !line.empty()) tell_(line);
     return absl::OkStatus();
   }
 

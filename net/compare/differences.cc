@@ -8,7 +8,9 @@
 
 #include "absl/strings/str_split.h"
 #include "engine/base/check.h"
+#include "engine/base/one_line.h"
 #include "engine/base/words.h"
+#include "engine/command/table.h"
 #include "engine/config/config.h"
 #include "engine/persist/foreign_types.h"
 
@@ -65,6 +67,16 @@ bool HasKeyGroups(const ServerFacts& server) {
   if (!server.settings) return false;
   const auto found = server.settings->find("key-groups");
   return found != server.settings->end() && !found->second.empty();
+}
+
+bool HasSlotRules(const ServerFacts& server) {
+  if (server.Info("cluster_enabled") != "1") return false;
+  return !server.settings || !server.settings->contains("cluster-single-shard") ||
+         server.settings->at("cluster-single-shard") != "yes";
+}
+
+bool MayUseSeveralKeys(const CommandSpec& spec) {
+  return spec.several_keys || spec.Has(kRunsMulti);
 }
 
 // Returns the value as norn would print it, or unchanged if norn rejects it.
@@ -134,6 +146,7 @@ class Comparison {
     CompareData();
     CompareMemory();
     CompareCommands();
+    CompareSlotRules();
     if (old_.users && coming_.users) {
       CompareUsers();
       CompareRoles();
@@ -215,6 +228,27 @@ class Comparison {
       findings_.notes.emplace_back(
           "cached scripts may not be copied: clients that get NOSCRIPT must load them again");
     }
+  }
+
+  // Only norn counts the calls across slots. Of another server, the calls that may be such are known.
+  void CompareSlotRules() {
+    if (HasSlotRules(old_)) return;
+    const std::string counted = DescribeCrossSlot(old_);
+    if (!counted.empty())
+      (HasSlotRules(coming_) ? findings_.differences : findings_.notes).push_back(counted);
+    if (old_.info.contains("crossslot_commands") || !HasSlotRules(coming_)) return;
+    std::vector<std::string> candidates;
+    for (const auto& [name, calls] : old_.calls) {
+      const CommandSpec* const spec = FindCommand(name);
+      if (spec != nullptr && MayUseSeveralKeys(*spec))
+        candidates.push_back(fmt::format("{}={}", name, calls));
+    }
+    if (candidates.empty()) return;
+    Differ(
+        "slots: the new server refuses keys of several slots with CROSSSLOT. The old one does not "
+        "count such calls, "
+        "but has run these, which can have several keys: {}",
+        fmt::join(candidates, ","));
   }
 
   void CompareUser(const std::string& name, const UserRules& before, const UserRules& after) {
@@ -310,6 +344,16 @@ class Comparison {
 
 std::string ShownMegabytes(uint64_t bytes) {
   return fmt::format("{:.1f} MB", static_cast<double>(bytes) / (1 << 20));
+}
+
+std::string DescribeCrossSlot(const ServerFacts& server) {
+  const std::string by_command = server.Info("crossslot_by_command");
+  if (by_command.empty()) return "";
+  return fmt::format(
+      "slots: a cluster of several shards would refuse with CROSSSLOT what the server has run. "
+      "Commands: {}, transactions: {}, scripts: {} ({})",
+      InfoNumber(server, "crossslot_commands"), InfoNumber(server, "crossslot_transactions"),
+      InfoNumber(server, "crossslot_scripts"), OnOneLine(by_command));
 }
 
 std::vector<std::string> CommandsToLookUp(const ServerFacts& old) {

@@ -18,6 +18,9 @@ struct Findings {
 
 std::string ShownMegabytes(uint64_t bytes);
 
+// Returns a line on the calls with keys of several slots that the server has counted; "": it has counted none.
+std::string DescribeCrossSlot(const ServerFacts& server);
+
 // Returns the commands that both servers are to be asked about: those in use, and those that operators commonly disable.
 std::vector<std::string> CommandsToLookUp(const ServerFacts& old);
 

@@ -16,6 +16,7 @@
 #include "engine/exec/admit/redirect.h"
 #include "engine/exec/admit/routing.h"
 #include "engine/exec/admit/script_flags.h"
+#include "engine/exec/admit/simple_keys.h"
 #include "engine/exec/memory/admission.h"
 #include "engine/exec/memory/memory_budget.h"
 #include "engine/exec/partition/partition_prefetch.h"
@@ -90,6 +91,14 @@ bool IsCheaperToRun(const CommandRef& command, const Session& session, size_t co
   return std::max(bytes, kCommandBytesMin) * (commands_behind + 1) <= kCheapBytesMax;
 }
 
+// As RouteToOnePartition, for a command whose only key is `key`.
+void RouteByKey(const Key& key, const KeyMap& map, CommandRef& command) {
+  command.first_key_hash = key.hash;
+  command.first_key_slot = key.slot;
+  command.has_first_key_hash = true;
+  command.partition = map.ShardOf(key);
+}
+
 }  // namespace
 
 GateResult RefuseForMemory(PreparedCommand& prepared, std::string_view error, Session& session) {
@@ -143,7 +152,13 @@ void CommandGate::Prepare(const RawCommand& raw, const Session& session, Prepare
   }
   Ask(session, out);
   if (out->refused) return;
-  out->may_join_wave = RouteToOnePartition(out->ref, state_.view());
+  if (__builtin_expect(HasOneKeyFirst(*spec), 1)) {
+    const Key key = state_.key_map.MakeKey(words[1]);
+    RouteByKey(key, state_.key_map, out->ref);
+    out->may_join_wave = true;
+  } else {
+    out->may_join_wave = RouteToOnePartition(out->ref, state_.view());
+  }
   if ((spec->flags & (kBlocking | kInSteps | kTakesPayload | kPubSub)) != 0 &&
       (MayPark(out->ref) || (spec->Has(kPubSub) && state_.budget.tight)))  // PacePublisher
     out->may_join_wave = false;
@@ -153,9 +168,7 @@ void CommandGate::Prepare(const RawCommand& raw, const Session& session, Prepare
 
 bool CommandGate::RouteInStableSlot(const Session& session, CommandRef& command) const {
   const CommandSpec& spec = *command.spec;
-  const bool has_one_key = spec.placement == Placement::kKeys && spec.simple_keys &&
-                           spec.first_key == 1 && spec.last_key == 1;
-  if (!has_one_key ||
+  if (!HasOneKeyFirst(spec) ||
       (spec.flags & (kBlocking | kInSteps | kTakesPayload | kPubSub | kAsksCluster)) != 0)
     return false;
   if (!session.unrestricted || session.from_primary || !state_.condition.usual()) return false;
@@ -172,10 +185,7 @@ bool CommandGate::RouteInStableSlot(const Session& session, CommandRef& command)
   command.rights = session.rights;
   command.slot = slot.value;
   command.spans_slots = false;
-  command.first_key_hash = key.hash;
-  command.first_key_slot = key.slot;
-  command.has_first_key_hash = true;
-  command.partition = state_.key_map.ShardOf(key);
+  RouteByKey(key, state_.key_map, command);
   return true;
 }
 

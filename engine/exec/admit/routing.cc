@@ -5,16 +5,11 @@
 #include "engine/base/number.h"
 #include "engine/base/pattern_slot.h"
 #include "engine/command/table.h"
+#include "engine/exec/admit/simple_keys.h"
 #include "engine/families/keys/scan_commands.h"
 
 namespace norn {
 namespace {
-
-// One past the last word that the simple positions of `spec` cover; negative last_key counts from the end.
-size_t KeysEnd(const CommandSpec& spec, size_t words) {
-  const int last = spec.last_key >= 0 ? spec.last_key : static_cast<int>(words) + spec.last_key;
-  return std::min(static_cast<size_t>(std::max(last, 0)) + 1, words);
-}
 
 uint32_t PartitionOfWord(std::string_view word, const KeyspaceView& view) {
   return view.ShardOf(view.MakeKey(word));

@@ -3,9 +3,9 @@
 #include <fmt/format.h>
 
 #include <algorithm>
+#include <string_view>
 #include <utility>
 
-#include <string_view>
 #include "engine/base/check.h"
 #include "engine/base/key_slot.h"
 #include "engine/base/number.h"
@@ -15,6 +15,7 @@
 #include "engine/command/status_control.h"
 #include "engine/exec/admit/access_gate.h"
 #include "engine/exec/admit/cold_gate.h"
+#include "engine/exec/admit/cross_slot.h"
 #include "engine/exec/admit/gates.h"
 #include "engine/exec/admit/redirect.h"
 #include "engine/exec/admit/routing.h"
@@ -323,8 +324,8 @@ class ScriptRun final : public ScriptHost, public ScriptProgress, private ReplyP
   Duration ProcessorTime() override { return state_.env.clock().Now() - Instant(); }
   Verdict Interrupt() override;
   bool IsOverdue() override { return runner_.instant() - paused_at_ >= kTurn; }
-  // Returns the slots that the script has used so far.
-  std::span<const SlotId> slots() const { return slots_.served; }
+  std::span<const SlotId> slots() const { return slots_.served; }  // used so far, in a cluster
+  SlotSpread spread;  // of the keys that the script has used, where no slot rules apply
 
  private:
   // A script yields after its commands have taken this long.
@@ -601,6 +602,7 @@ std::string ScriptRun::RefusalByLocks(CommandRef& command) {
     }
     if (!refusal.empty()) return refusal;
   }
+  if (may_run) spread.AddCall(command, session_, state_);
   if (may_run) return {};
   if (wrote) return std::string(kStrayedText);
   throw NeedsScriptLock();
@@ -760,6 +762,7 @@ bool ScriptCall::Run(CommandGroup& group, Session& session, ExecutorState& state
       ++memory_retries_;
       return begin_again();
     }
+    if (run.spread.AddCall(command_, session, state)) CountCrossSlot(spec, state);
     // A script without declared keys counts for the slot that it has used, if it used only one.
     if (!counted.has_slot() && run.slots().size() == 1) counted.slot = run.slots()[0].value;
   } catch (const Fenced& fenced) {
@@ -780,9 +783,8 @@ bool ScriptCall::Run(CommandGroup& group, Session& session, ExecutorState& state
     needs_lock_ = true;
     return begin_again();
   }
-  if (!state.scripts->busy_text().empty() && group.partitions().size() == state.shard_count) {
+  if (!state.scripts->busy_text().empty() && group.partitions().size() == state.shard_count)
     state.scripts->TellBusy({});
-  }
   group.SetPropagation(true, true);
   runner.FinishScript(counted, session, began, reply_before, reply, outcome.error_was_counted);
   return true;

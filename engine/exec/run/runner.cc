@@ -17,6 +17,7 @@
 #include "engine/exec/admit/access_gate.h"
 #include "engine/exec/admit/cold_gate.h"
 #include "engine/exec/admit/command_service.h"
+#include "engine/exec/admit/cross_slot.h"
 #include "engine/exec/admit/gates.h"
 #include "engine/exec/admit/redirect.h"
 #include "engine/exec/admit/routing.h"
@@ -698,6 +699,7 @@ void Runner::Account(const CommandRef& command, Session& session, Duration took,
   } else if (Reaches(*command.spec)) {
     state_.write_time = state_.write_time + took;
   }
+  if (__builtin_expect(command.spec->several_keys, 0)) CountIfCrossSlot(command, session, state_);
   const size_t bytes = command.request_bytes + reply_bytes;
   if (!BillOneUnit(state_, session, *command.spec, bytes, took)) {
     Bill(state_, session, *command.spec, bytes, TimeToBill(command, session, took));

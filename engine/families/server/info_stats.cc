@@ -22,6 +22,24 @@ std::string SafeName(std::string_view name) {
   return OnOneLine(safe);
 }
 
+// EXEC stands for its transaction, and EVAL and its kin for their scripts.
+void AddCrossSlot(InfoLines& lines, const ExecutorStats& totals) {
+  uint64_t commands = 0;
+  uint64_t transactions = 0;
+  uint64_t scripts = 0;
+  std::string by_command;
+  for (const auto& [id, count] : totals.cross_slot) {
+    const CommandSpec& spec = CommandById(id);
+    const bool is_script = spec.placement == Placement::kScript;
+    (is_script ? scripts : spec.Has(kRunsMulti) ? transactions : commands) += count;
+    by_command += fmt::format("{}{}={}", by_command.empty() ? "" : ",", spec.full_name, count);
+  }
+  lines.Add("crossslot_commands", commands)
+      .Add("crossslot_transactions", transactions)
+      .Add("crossslot_scripts", scripts);
+  if (!by_command.empty()) lines.Add("crossslot_by_command", by_command);
+}
+
 void AddTraffic(InfoLines& lines, const NodeStats& stats) {
   const ExecutorStats& totals = stats.totals;
   lines.Add("total_connections_received", totals.connections_received)
@@ -118,6 +136,7 @@ std::string InfoStats(const InfoFacts& facts) {
   InfoLines lines("Stats");
   AddTraffic(lines, facts.stats);
   AddKeys(lines, facts.stats);
+  AddCrossSlot(lines, totals);
   AddHttpPort(lines, totals.http);
   AddEndpoint(lines, facts.stats);
   lines.Add("tracking_total_keys", facts.stats.tracked_keys)
