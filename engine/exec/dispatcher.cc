@@ -5,9 +5,11 @@
 
 #include "engine/base/check.h"
 #include "engine/base/plant.h"
+#include "engine/base/words.h"
 #include "engine/command/errors.h"
 #include "engine/command/table.h"
 #include "engine/exec/admit/cold_gate.h"
+#include "engine/exec/admit/cross_slot.h"
 #include "engine/exec/admit/gates.h"
 #include "engine/exec/admit/held_replies.h"
 #include "engine/exec/admit/redirect.h"
@@ -67,6 +69,12 @@ bool BringsKeyUnderLag(const CommandSpec& spec, const ExecutorState& state) {
 bool ShouldDrain(const ByteBuffer& replies, const BudgetView& budget) {
   return IsMuch(replies) ||
          (replies.size() >= kScarceReplyBytes && budget.free_bytes < budget.budget_bytes / 2);
+}
+
+// Tells whether client libraries send this unknown command on every connection, and go on after its error. Counting those errors would
+// hide real ones, and a reply of OK would promise a feature.
+bool IsFeatureProbe(std::span<const std::string_view> words) {
+  return words.size() >= 2 && WordIs(words[0], "client") && WordIs(words[1], "maint_notifications");
 }
 
 bool MaySendMessages(const CommandSpec& spec) {
@@ -301,6 +309,7 @@ void Dispatcher::RunAdmitted(const CommandRef& command, Session& session, ReplyW
   }
   if (spec.placement == Placement::kDispatcher) {
     if (spec.Has(kSetsDurability)) return RunClientDurability(command, reply);
+    CountIfCrossSlot(command, session, state_);
     if (spec.Has(kRunsMulti)) return RunExec(command, gate_, session, state_, runner_, reply);
     return RunTransactionCommand(command, session, state_, runner_, reply);
   }
@@ -332,6 +341,9 @@ void Dispatcher::RunAdmitted(const CommandRef& command, Session& session, ReplyW
 }
 
 void Dispatcher::RefuseSingle(PreparedCommand& prepared, Session& session, ReplyWriter& reply) {
+  if (prepared.ref.spec == nullptr && !session.transaction.open &&
+      IsFeatureProbe(prepared.ref.Words()))
+    return reply.Error(prepared.refusal.text);
   const bool is_browser =
       prepared.ref.spec == nullptr && IsHttp(prepared.ref.words[0]) && session.handle != nullptr;
   if (!is_browser) return RefuseCommand(prepared, session, state_, runner_, reply);
