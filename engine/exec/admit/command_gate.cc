@@ -91,14 +91,6 @@ bool IsCheaperToRun(const CommandRef& command, const Session& session, size_t co
   return std::max(bytes, kCommandBytesMin) * (commands_behind + 1) <= kCheapBytesMax;
 }
 
-// As RouteToOnePartition, for a command whose only key is `key`.
-void RouteByKey(const Key& key, const KeyMap& map, CommandRef& command) {
-  command.first_key_hash = key.hash;
-  command.first_key_slot = key.slot;
-  command.has_first_key_hash = true;
-  command.partition = map.ShardOf(key);
-}
-
 }  // namespace
 
 GateResult RefuseForMemory(PreparedCommand& prepared, std::string_view error, Session& session) {
@@ -154,7 +146,7 @@ void CommandGate::Prepare(const RawCommand& raw, const Session& session, Prepare
   if (out->refused) return;
   if (__builtin_expect(HasOneKeyFirst(*spec), 1)) {
     const Key key = state_.key_map.MakeKey(words[1]);
-    RouteByKey(key, state_.key_map, out->ref);
+    out->ref.RouteByKey(key, state_.key_map);
     out->may_join_wave = true;
   } else {
     out->may_join_wave = RouteToOnePartition(out->ref, state_.view());
@@ -185,7 +177,7 @@ bool CommandGate::RouteInStableSlot(const Session& session, CommandRef& command)
   command.rights = session.rights;
   command.slot = slot.value;
   command.spans_slots = false;
-  RouteByKey(key, state_.key_map, command);
+  command.RouteByKey(key, state_.key_map);
   return true;
 }
 

@@ -42,6 +42,14 @@ struct CommandRef {
                   request_bytes + next.request_bytes < kShortBytes;
   }
 
+  // Does what RouteToOnePartition would do for a command whose only key is `key`.
+  void RouteByKey(const Key& key, const KeyMap& map) {
+    first_key_hash = key.hash;
+    first_key_slot = key.slot;
+    has_first_key_hash = true;
+    partition = map.ShardOf(key);
+  }
+
   // The first key without its bytes: enough to prefetch it and to find its partition. With has_first_key_hash.
   Key FirstKey() const { return Key{{}, first_key_hash, first_key_slot}; }
   std::span<const std::string_view> Words() const { return {words, word_count}; }

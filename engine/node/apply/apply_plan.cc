@@ -8,17 +8,6 @@
 #include "engine/session/redis_source.h"
 
 namespace norn {
-namespace {
-
-// Does what RouteToOnePartition would do for a command whose only key is `key`.
-void RouteByKey(CommandRef& command, const Key& key, const KeyMap& map) {
-  command.first_key_hash = key.hash;
-  command.first_key_slot = key.slot;
-  command.has_first_key_hash = true;
-  command.partition = map.ShardOf(key);
-}
-
-}  // namespace
 
 bool ApplyPlan::IsPlainWrite(const CommandSpec& spec,
                              std::span<const std::string_view> args) const {
@@ -52,7 +41,7 @@ size_t ApplyPlan::Read(std::span<const StreamCommand> commands, const Session& s
           .spec = spec, .words = args.data(), .word_count = count, .request_bytes = bytes};
       step.db = read.db;
       if (only_key) {
-        RouteByKey(step.command, *only_key, state_.key_map);
+        step.command.RouteByKey(*only_key, state_.key_map);
       } else {
         step.has_one_shard = RouteToOnePartition(step.command, state_.view());
       }
