@@ -24,7 +24,7 @@ import tree
 # The sum of each list's counts. Lower it when you remove a line.
 SIZES = {
     "ci/checks/lint_old.txt": 966,
-    "ci/checks/plants_old.txt": 112,
+    "ci/checks/plants_old.txt": 111,
     "ci/process/footprint_known.txt": 59,
     "ci/stages/unreached_marks.txt": 7,
 }

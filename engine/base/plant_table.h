@@ -422,6 +422,13 @@ inline constexpr auto kPlants = std::to_array<PlantRow>({
     {"cap-evicts-others", "a group at its cap evicts the keys of every evictable group"},
     {"cap-is-late", "a group evicts or refuses only at a quarter above its cap"},
     {"group-reads-table", "an eviction reads the table until it has found enough keys of its group"},
+    {"standby-uncommitted", "a standby's feed passes the commit point"},
+    {"standby-no-relink", "a switchover does not wait until the replicas have stored the address"},
+    {"standby-late-abort", "a switchover that gets no answer from its target resumes writes"},
+    {"standby-forgets-source", "a standby's replica does not learn the history of the source"},
+    {"standby-early-sample", "a sample of the source's offset counts before it is reached"},
+    {"standby-shares-snapshot", "a standby's full sync holds up that of a member"},
+    {"standby-old-primary", "a standby stays with a primary that was replaced"},
 });
 // clang-format on
 

@@ -15,8 +15,9 @@ class FakeReplication : public ReplicationControl {
   ReplicationView View() override { return view; }
   ReplicationStats Stats() override { return {}; }
   void ResetStats() override {}
-  std::string ReplicaOf(const std::string& host, int64_t port, std::string_view) override {
-    followed.emplace_back(host, port);
+  std::string ReplicaOf(const ReplicaOfRequest& request) override {
+    followed.emplace_back(request.host, request.port);
+    was_forced = request.force;
     return "+OK";
   }
   std::string Failover(const FailoverRequest& request) override {
@@ -36,6 +37,7 @@ class FakeReplication : public ReplicationControl {
   AckCounts counts;
   ClientId copy_client;
   std::vector<std::pair<std::string, int64_t>> followed;
+  bool was_forced = false;  // the last of those
   std::vector<FailoverRequest> failovers;
   std::vector<AckWait> waits;
 };

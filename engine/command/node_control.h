@@ -55,7 +55,13 @@ struct InexactSet;
 
 // What else holds writes back, as bits. Each lets go of its own hold only: neither CLIENT UNPAUSE nor a failover that is over lets
 // clients write while the node ends.
-enum class WriteHold : uint8_t { kFailover = 1, kShutdown = 2, kBackup = 4, kArchive = 8 };
+enum class WriteHold : uint8_t {
+  kFailover = 1,
+  kShutdown = 2,
+  kBackup = 4,
+  kArchive = 8,
+  kSwitchover = 16,
+};
 
 // Per shard and database, gathered for INFO, DBSIZE-like needs and MEMORY STATS.
 struct DbStats {

@@ -27,6 +27,19 @@ struct ReplicationView {
   std::string info;                      // INFO's lines, without the title
   std::string upstream = {};  // "host port" of the outside server that this node's shard copies
   std::string terms = {};     // "<replication id> <offset> <TermHistory::text>"
+  std::string standby_record = {};  // UpstreamRecord::StandbyText
+  bool has_lease = false;  // this node is its shard's primary, and no other can have replaced it
+};
+
+// The last word of an endpoint's reply to REPLCONF TERMS: whether its shard takes writes, or replicates another.
+inline constexpr std::string_view kShardWrites = "writes";
+inline constexpr std::string_view kShardFollows = "follows";
+
+struct ReplicaOfRequest {
+  std::string host = {};  // empty: NO ONE
+  int64_t port = 0;
+  bool force = false;
+  std::string_view who = {};  // describes the client for the log
 };
 
 // Counters and memory of INFO.
@@ -69,9 +82,8 @@ class ReplicationControl {
   virtual ReplicationStats Stats() = 0;  // parks
   virtual void ResetStats() = 0;         // CONFIG RESETSTAT; parks
 
-  // The whole reply line without its line end: "+OK", "+OK Already connected ...", "-ERR ...". An empty host: no one. `who`
-  // describes the client for the log. Parks.
-  virtual std::string ReplicaOf(const std::string& host, int64_t port, std::string_view who) = 0;
+  // The whole reply line without its line end: "+OK", "+OK Already connected ...", "-ERR ...". Parks.
+  virtual std::string ReplicaOf(const ReplicaOfRequest& request) = 0;
   virtual std::string Failover(const FailoverRequest& request) = 0;  // parks
 
   // Resets the link to the primary, which comes back by itself. False: there is none. Parks.

@@ -280,7 +280,10 @@ std::string ReasonsAround(const Readiness& node, std::string_view own) {
   std::string reasons;
   if (node.loading) reasons += "loading the data\n";
   if (node.rebuilding) reasons += "rebuilding search indexes\n";
-  if (replication.contains("master_link_status") &&
+  // A standby that has had its first sync serves without its source.
+  const bool is_standby =
+      replication.contains("standby_state") && !Says(replication, "slave_repl_offset", "0");
+  if (replication.contains("master_link_status") && !is_standby &&
       !Says(replication, "master_link_status", "up")) {
     reasons += "not connected to the primary\n";
   }

@@ -264,6 +264,7 @@ class EndpointSide final : public ClientExtension {
   size_t memory_bytes() const override { return 0; }
   void Tick() override {}
   void OnKill() override {}
+  bool RelayFeed(env::Stream&) override { return false; }
   bool MayMove() const override { return false; }
   void Leave() override {}
 };

@@ -33,6 +33,18 @@ std::string RespCommand(const std::vector<std::string>& words) {
   return bytes;
 }
 
+std::string PsyncCommand(const std::string& id, StreamOffset at, PsyncMode mode) {
+  std::vector<std::string> args = {"PSYNC", "?", "-1"};
+  if (!id.empty()) args = {"PSYNC", id, std::to_string(at + 1)};
+  if (mode != PsyncMode::kAny)
+    args.emplace_back(mode == PsyncMode::kFailover ? "FAILOVER" : "RESUME");
+  return RespCommand(args);
+}
+
+std::string Handshake::Psync(PsyncMode mode) const {
+  return PsyncCommand(facts_.resume_id, facts_.resume_at, mode);
+}
+
 Handshake::Action Handshake::Begin() { return Send(Step::kPing); }
 
 Handshake::Action Handshake::OnLine(std::string_view line) {
@@ -47,6 +59,7 @@ Handshake::Action Handshake::OnLine(std::string_view line) {
       if (line.empty()) return {Verdict::kWait};
       if (step_ == Step::kCapabilities) {
         primary_sends_spans_ = line.starts_with('+') && line.ends_with(kRedisSpansCapability);
+        primary_is_endpoint_ = primary_sends_spans_ && line.contains(kEndpointCapability);
       }
       // In case INFO is not allowed: every server that can load Valkey's modules knows this option.
       if (step_ == Step::kVersion && line.starts_with("-ERR Unrecognized REPLCONF option")) {
@@ -126,13 +139,7 @@ Handshake::Action Handshake::Send(Step step) {
       words = {"INFO", "server"};
       break;
     case Step::kPsync:
-      words = {"PSYNC", "?", "-1"};
-      if (!facts_.resume_id.empty()) {
-        words[1] = facts_.resume_id;
-        words[2] = std::to_string(facts_.resume_at + 1);
-      }
-      if (facts_.failover) words.push_back("FAILOVER");
-      break;
+      return {Verdict::kSend, Psync(facts_.failover ? PsyncMode::kFailover : PsyncMode::kAny)};
   }
   return {Verdict::kSend, RespCommand(words)};
 }
@@ -156,8 +163,8 @@ Handshake::Action Handshake::OnPsyncReply(std::string_view line) {
   if (line.starts_with("-NOMASTERLINK") || line.starts_with("-LOADING")) {
     return {Verdict::kLater, std::string(line)};
   }
-  // A target of FAILOVER that refuses must not be copied from.
-  if (facts_.failover) return Fail(std::string(line));
+  // A target of FAILOVER that refuses must not be copied from, and an endpoint refuses SYNC.
+  if (facts_.failover || primary_is_endpoint_) return Fail(std::string(line));
   return {Verdict::kSync, std::string(line)};
 }
 

@@ -19,6 +19,15 @@
 
 namespace norn {
 
+// What PSYNC asks for.
+enum class PsyncMode : uint8_t {
+  kAny,         // a partial or a full sync
+  kResumeOnly,  // a partial sync, or else the reply kCannotResume
+  kFailover,    // that the replica at the other end takes over
+};
+inline constexpr std::string_view kCannotResume =
+    "-NOMASTERLINK Can't resume, and no full sync was asked for";
+
 struct HandshakeFacts {
   int64_t listening_port = 0;
   std::string announce_ip = {};  // empty: none
@@ -55,6 +64,12 @@ class Handshake {
   Action OnLine(std::string_view line);
   // Tells whether the last bytes to send are the first after PING: the caller logs in before it sends them.
   bool needs_login() const { return step_ == Step::kPort; }
+  // Tells whether the last bytes to send are PSYNC. The caller may ask its own questions first, and send Psync(mode) instead.
+  bool is_at_psync() const { return step_ == Step::kPsync; }
+  std::string Psync(PsyncMode mode) const;
+  // These two are known by then.
+  bool primary_is_norn() const { return primary_sends_spans_; }
+  bool primary_is_endpoint() const { return primary_is_endpoint_; }
 
  private:
   enum class Step : uint8_t { kPing, kPort, kAddress, kCapabilities, kVersion, kInfo, kPsync };
@@ -68,10 +83,14 @@ class Handshake {
   HandshakeFacts facts_;
   Step step_ = Step::kPing;
   bool primary_sends_spans_ = false;
+  bool primary_is_endpoint_ = false;
   bool primary_is_valkey_ = false;  // or norn
   RedisRelease release_ = RedisRelease::kNone;
   int64_t unread_info_bytes_ = 0;
 };
+
+// Returns the PSYNC of a replica that has the stream `id` up to `at`. An empty id: it has nothing to resume.
+std::string PsyncCommand(const std::string& id, StreamOffset at, PsyncMode mode);
 
 // Words as a RESP array of bulk strings.
 std::string RespCommand(const std::vector<std::string>& words);

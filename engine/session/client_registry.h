@@ -17,6 +17,10 @@
 
 namespace norn {
 
+namespace env {
+class Stream;
+}
+
 struct StringBlock;
 class StringLender;
 
@@ -93,6 +97,9 @@ class ClientExtension {
   virtual void OnKill() = 0;
   // The reply of a write is replaced by -UNCOMMITTED, and has not been sent yet. Other fibers may run meanwhile.
   virtual void OnUncommittedWrite() {}
+  // After PSYNC: connects `replica` to the shard's primary, and parks until either side ends. Returns false at once if this node is the
+  // primary.
+  virtual bool RelayFeed(env::Stream& replica) = 0;
   virtual bool MayMove() const = 0;
   // The connection ends, or leaves for another executor.
   virtual void Leave() = 0;

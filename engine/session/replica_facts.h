@@ -16,6 +16,8 @@ enum class CopyContent : uint8_t { kAll, kFunctions, kNothing };
 // The capability of a replica that can be told which commands are Redis' (engine/replication/redis_spans.h). A primary that has it too
 // repeats it behind its OK.
 inline constexpr std::string_view kRedisSpansCapability = "redis-spans";
+// An endpoint puts this word before that capability.
+inline constexpr std::string_view kEndpointCapability = "endpoint";
 
 struct ReplicaFacts {
   std::string peer_ip = {};       // as the connection shows it
@@ -33,6 +35,8 @@ struct ReplicaFacts {
   // "set-rdb-client-id": the connection that fetches the copy for this one.
   ClientId copy_client = {};
   bool asked_upstream = false;  // "upstream": it goes by the answer until its connection ends
+  std::string member = {};      // the node id that came with that question; 0.7.0 sends none
+  std::string standby = {};     // "standby": the id of a replica that came through an endpoint
   bool operator==(const ReplicaFacts&) const = default;
 
   const std::string& ip() const { return announced_ip.empty() ? peer_ip : announced_ip; }
@@ -43,7 +47,8 @@ struct SyncRequest {
   bool psync = true;  // false: SYNC
   std::string id;     // "?": nothing to resume
   int64_t at = -1;  // the bytes of the stream that the replica has; PSYNC names the one behind them
-  bool failover = false;  // PSYNC ... FAILOVER: take over first
+  bool failover = false;     // PSYNC ... FAILOVER: take over first
+  bool resume_only = false;  // PSYNC ... RESUME: a full sync is not wanted
 };
 
 struct ReplicaSide {

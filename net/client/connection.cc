@@ -340,6 +340,7 @@ bool Connection::HandOver() {
     refusal.Append("-ERR SYNC and PSYNC are invalid with pending output\r\n");
     return sender_.output().Send(refusal);
   }
+  if (client_.extension != nullptr && client_.extension->RelayFeed(*client_.stream)) return false;
   feed_ = std::make_unique<ReplicaFeed>(replication_, client_.node.balancer(), *client_.stream,
                                         session());
   const ReplicaFeed::Start start = feed_->Begin(state(), reader_.buffered());

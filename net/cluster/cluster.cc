@@ -66,6 +66,7 @@ Cluster::Cluster(Node& node, Replication& replication, TlsEndpoint& tls)
                  }),
       peers_(node, tls, member_, logins_),
       flight_(node),
+      upstream_(node, replication, tls, *this, [this] { OnOptions(options()); }),
       migrations_(node, replication, tls, peers_, *this),
       saver_(node.state(0), member_, [this] { routes_.PublishRoutes(); }),
       clock_(node.env().executor()) {}
@@ -433,6 +434,11 @@ bool Cluster::MayDropData() {
   Pump();
   if (member_->view().self().is_primary()) return state().follows_outside;
   return !member_->election().manual_running();
+}
+
+bool Cluster::ServesWithoutLink() {
+  return replication_.standby().is_active() && !IsDataDropped() &&
+         replication_.link().status().error.empty();
 }
 
 void Cluster::OnFullSync(const LoadedSnapshot& snapshot) {

@@ -142,6 +142,7 @@ class Cluster : public ClusterView,
   // ---- ClusterHooks, where ShardWiring does not decide ----
   // True once this node can no longer be elected with the data that it is about to drop.
   bool MayDropData() override;
+  bool ServesWithoutLink() override;
   PeerDirectory* Peers() override { return &peers_; }
   void OnFullSync(const LoadedSnapshot& snapshot) override;
   void OnResumed(bool new_id) override;
@@ -191,7 +192,7 @@ class Cluster : public ClusterView,
   DiskWatch disk_watch_;
   ThreadWatch thread_watch_{node_.env().executor()};
   PlainClients plain_clients_{node_};
-  Upstream upstream_{node_, replication_, *this, [this] { OnOptions(options()); }};
+  Upstream upstream_;
   std::vector<ClusterExtension*> extensions_;
   NodeDuty duty_;
   SlotMigrations migrations_;

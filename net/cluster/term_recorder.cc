@@ -40,6 +40,10 @@ void TermRecorder::BeforeTerm(const cluster::ShardRecovery::Term& term) {
 }
 
 absl::Status TermRecorder::BeforeSwap(const persist::RdbInfo& copy) {
+  Standby& standby = context_.replication.standby();
+  if (context_.replication.link().expected_id().empty() && standby.GuardsData()) {
+    return standby.BeforeSwap(copy);
+  }
   // The outside server has all that the shard had. A full sync that broke off has kept the data already.
   const uint64_t streams = context_.replication.streams_followed();
   if (context_.upstream.is_set() || kept_at_stream_ == streams) return absl::OkStatus();

@@ -4,6 +4,7 @@
 #include <algorithm>
 
 #include "net/client/connection.h"
+#include "net/endpoint/feed_relay.h"
 
 namespace norn::net::endpoint {
 namespace {
@@ -160,6 +161,10 @@ void Client::Tick() {
 void Client::OnKill() {
   gone_ = true;
   Wake();
+}
+
+bool Client::RelayFeed(env::Stream& replica) {
+  return endpoint::RelayFeed(hub(), session_, replica);
 }
 
 // Only the connection of a plain stream knows what WAIT has to wait for.

@@ -136,6 +136,7 @@ class Client final : public ClientExtension, private StreamOwner, private Blocke
   void Tick() override;
   void OnKill() override;
   void OnUncommittedWrite() override;
+  bool RelayFeed(env::Stream& replica) override;
   bool MayMove() const override;
   void Leave() override { streams_.clear(); }
 

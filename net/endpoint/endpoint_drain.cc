@@ -134,6 +134,7 @@ void EndpointDrain::FinishFeeds() {
     for (const auto& [id, handle] : node_.clients().registry(i)) {
       const PeerLink* const peer = PeerOf(handle->session());
       if (peer == nullptr || peer->kind() != LinkKind::kEndpoint) continue;
+      if (handle->session().replica != nullptr) continue;  // a standby's relay
       node_.pubsub().registry(i).Send(*handle, goodbye.view());
       ++feeds;
     }

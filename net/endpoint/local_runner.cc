@@ -2,6 +2,8 @@
 
 #include <utility>
 
+#include "engine/exec/admit/gates.h"
+
 namespace norn::net::endpoint {
 
 size_t LocalRunner::Run(std::span<const RawCommand> commands, Leave leave) {
@@ -87,6 +89,9 @@ bool LocalRunner::TakesBack(std::string_view error, std::span<const std::string_
   if (running_->executing) return false;  // R1: others of its script or transaction have run
   const std::optional<Returned::Why> why = Returned::WhyOf(error);
   if (!why) return false;
+  // A shard that imports is about to be promoted, so writes wait there. A standby is not.
+  const bool leads_standby = state_.routes.is_primary && replication_.upstream().is_standby();
+  if (leads_standby && error.ends_with(kReadOnlyReplica)) return false;
   returned_ = std::make_unique<Returned>(
       Returned{.why = *why, .error = std::string(error), .args = {again.begin(), again.end()}});
   absence_.reset();

@@ -21,6 +21,8 @@ class ClusterHooks {
   // Tell whether a replica may continue in this node's stream, or have its data replaced by this node's.
   virtual bool MayGiveResume() { return true; }
   virtual bool MayGiveFullSync() { return true; }
+  // Tells whether this node serves replicas while its own link is down: it is the primary of a standby, and has its data.
+  virtual bool ServesWithoutLink() { return false; }
   // Tells whether this replica may drop its data to make room for a full sync (NodeReplication::DropHooks::may_drop).
   virtual bool MayDropData() { return true; }
   // Returns the other nodes of the cluster.

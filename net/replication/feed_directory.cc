@@ -5,19 +5,15 @@
 #include <algorithm>
 #include <climits>
 #include <cstring>
+#include <iterator>
 #include <optional>
 #include <tuple>
 #include <utility>
 
 #include "engine/base/check.h"
-#include "engine/base/plant.h"
 #include "engine/base/status.h"
-#include "engine/base/words.h"
 #include "engine/fiber/spawn.h"
-#include "engine/persist/file_sink.h"
-#include "engine/persist/file_source.h"
-#include "engine/persist/rdb_format.h"
-#include "net/replication/role_state.h"
+#include "engine/replication/handshake.h"
 #include "net/wire/zero.h"
 
 namespace norn::net {
@@ -25,6 +21,7 @@ namespace {
 
 // A replica that was refused has so long to read why.
 constexpr Duration kFarewell = Duration::Seconds(1);
+constexpr Duration kStandbyBatchTime = Duration::Millis(5);
 
 // The port lives until the answer to Leave, which comes behind this.
 void DeliverPiece(env::Executor& executor, FeedPort* port, size_t bytes) {
@@ -43,18 +40,11 @@ std::string WhyMisread(std::string_view command) {
       command);
 }
 
-constexpr int kOwnRdbVersion = 11;
-constexpr size_t kFilePieceBytes = 256 * 1024;
-
 }  // namespace
 
 FeedDirectory::FeedDirectory(Node& node, ReplicationHost& host, PrimaryStream& stream,
-                             PullTrailer pull_trailer)
-    : node_(node),
-      host_(host),
-      stream_(stream),
-      pull_trailer_(std::move(pull_trailer)),
-      marks_(node.env().entropy().Next()) {
+                             SyncReplication& sync)
+    : node_(node), host_(host), stream_(stream), sync_(sync), marks_(node.env().entropy().Next()) {
   state().memory->buffers().holders.emplace_back(
       [this](std::vector<HeldBuffer>* held) { ListHeld(held); });
 }
@@ -62,10 +52,28 @@ FeedDirectory::FeedDirectory(Node& node, ReplicationHost& host, PrimaryStream& s
 Instant FeedDirectory::Now() { return node_.env().clock().Now(); }
 
 std::string FeedDirectory::Describe(ClientId id) const {
-  const auto& all = stream_.replicas().all();
+  const Replica* const replica = Find(id);
+  if (replica == nullptr) return fmt::format("client id #{}", id.value);
+  const ReplicaFacts& facts = replica->facts;
+  if (!facts.standby.empty()) return fmt::format("{} (a standby)", facts.standby);
+  return fmt::format("{}:{}", facts.ip(), facts.listening_port);
+}
+
+bool FeedDirectory::IsStandby(ClientId id) const {
+  const auto found = entries_.find(id.value);
+  return found != entries_.end() && found->second.is_standby;
+}
+
+const Replica* FeedDirectory::Find(ClientId id) const {
+  const auto& all = (IsStandby(id) ? standbys_.feeds() : stream_.replicas()).all();
   const auto found = all.find(id.value);
-  if (found == all.end()) return fmt::format("client id #{}", id.value);
-  return fmt::format("{}:{}", found->second.facts.ip(), found->second.facts.listening_port);
+  return found == all.end() ? nullptr : &found->second;
+}
+
+// repl-backlog-ttl counts from the end of a standby's feed too.
+void FeedDirectory::RemoveFromTable(ClientId id) {
+  TableOf(id).Remove(id, Now());
+  if (IsStandby(id)) stream_.replicas().RestartEmptyTime(Now());
 }
 
 // ---- coming and going ----
@@ -74,6 +82,11 @@ Admission FeedDirectory::Admit(ClientId id, const ReplicaFacts& facts, const Syn
   SyncRequest readable = request;
   if (request.at < readable_by_all_from_ && !ReadsFieldDeadlines(facts)) readable.id.assign(1, '?');
   const SyncAnswer answer = stream_.Answer(readable, facts);
+  const bool resumes = answer.kind == SyncAnswer::Kind::kContinue;
+  const bool is_standby = !facts.standby.empty();
+  const bool is_blocked = request.resume_only && !resumes;
+  if (is_standby) standbys_.OnRequest(facts.standby, is_blocked, Now());
+  if (is_blocked) return {false, fmt::format("{}\r\n", kCannotResume)};
   Count(request, answer.kind);
   env::Logger& log = state().log;
   const std::string_view misread = stream_.MisreadCommand(facts, request.at);
@@ -88,11 +101,11 @@ Admission FeedDirectory::Admit(ClientId id, const ReplicaFacts& facts, const Syn
   Entry& entry = entries_[id.value];
   entry.id = id;
   entry.since = entry.last_progress = now;
-  const bool resumes = answer.kind == SyncAnswer::Kind::kContinue;
+  entry.is_standby = is_standby;
   entry.has_full_sync = !resumes || facts.copy_client.value != 0;
-  stream_.replicas().Add(id, facts, ReplicaState::kWaitSnapshot, now);
+  TableOf(id).Add(id, facts, ReplicaState::kWaitSnapshot, now);
   if (!resumes) {
-    entry.marked = facts.capa_eof;
+    entry.marked = facts.capa_eof && !is_standby;  // F5
     log.Notice("Replica {} asks for synchronization: a full resynchronization is needed",
                Describe(id));
     return {true, ""};
@@ -101,8 +114,8 @@ Admission FeedDirectory::Admit(ClientId id, const ReplicaFacts& facts, const Syn
   stream_.StartFeed(id, request.at);
   if (main_channel) stream_.StopFeed(facts.copy_client);
   entry.phase = Phase::kStream;
-  stream_.replicas().SetState(
-      id, main_channel ? ReplicaState::kLoadsInParallel : ReplicaState::kOnline, now);
+  TableOf(id).SetState(id, main_channel ? ReplicaState::kLoadsInParallel : ReplicaState::kOnline,
+                       now);
   UpdateAnswerGate();
   log.Notice("Partial resynchronization of replica {} accepted, {} bytes of backlog from offset {}",
              Describe(id), stream_.Unread(id), request.at);
@@ -123,10 +136,10 @@ void FeedDirectory::WatchLink(ClientId id, const ReplicaFacts& facts, PeerDirect
 }
 
 bool FeedDirectory::ExpectsInput(const Entry& entry) {
-  const Replica* const replica = stream_.replicas().Find(entry.id);
+  const Replica* const replica = Find(entry.id);
   if (replica == nullptr) return false;
   const auto is_successor = [&](const auto& other) {
-    const Replica* const later = stream_.replicas().Find(other.second.id);
+    const Replica* const later = Find(other.second.id);
     return later != nullptr && other.second.node == entry.node &&
            other.second.since > entry.since &&
            later->facts.rdb_channel == replica->facts.rdb_channel;
@@ -159,9 +172,9 @@ void FeedDirectory::Leave(ClientId id) {
   if (found == entries_.end()) return;
   state().log.Notice("Connection with replica {} lost.", Describe(id));
   StopReading(found->second);
+  RemoveFromTable(id);
   entries_.erase(found);
   UpdateAnswerGate();
-  stream_.replicas().Remove(id, Now());
 }
 
 void FeedDirectory::StopReading(Entry& entry) {
@@ -172,7 +185,7 @@ void FeedDirectory::StopReading(Entry& entry) {
 
 // The snapshot connection of a dual channel sync never reads the stream that it holds.
 void FeedDirectory::PollSpool(Entry& entry) {
-  const Replica* const replica = stream_.replicas().Find(entry.id);
+  const Replica* const replica = Find(entry.id);
   if (replica == nullptr || replica->facts.rdb_channel || !entry.has_full_sync) return;
   const bool is_online = replica->state == ReplicaState::kOnline;
   const bool has_loaded = is_online && (replica->acked >= 0 || !replica->facts.acknowledges);
@@ -200,7 +213,7 @@ void FeedDirectory::Drop(ClientId id, Entry& entry) {
   entry.gone = true;
   UpdateAnswerGate();
   StopReading(entry);
-  stream_.replicas().Remove(id, Now());
+  RemoveFromTable(id);
   if (entry.port == nullptr) return;
   // The port stays until Leave or SetPort, which comes behind this.
   PostCall(node_.env().executor(), entry.port->executor,
@@ -213,6 +226,12 @@ void FeedDirectory::Drop(ClientId id, Entry& entry) {
 
 void FeedDirectory::DropAll() {
   for (auto& [id, entry] : entries_) Drop(ClientId{id}, entry);
+}
+
+void FeedDirectory::DropByKind(bool standbys) {
+  for (auto& [id, entry] : entries_) {
+    if (entry.is_standby == standbys) Drop(ClientId{id}, entry);
+  }
 }
 
 void FeedDirectory::DropCopies() {
@@ -238,8 +257,20 @@ void FeedDirectory::Wake(Entry& entry) {
 
 void FeedDirectory::WakeStreams() {
   for (auto& [id, entry] : entries_) {
-    if (entry.phase == Phase::kStream) Wake(entry);
+    if (entry.phase == Phase::kStream && !entry.is_standby) Wake(entry);
   }
+  WakeStandbysSoon();
+}
+
+void FeedDirectory::WakeStandbysSoon() {
+  if (standbys_.feeds().empty() || std::exchange(wakes_standbys_, true)) return;
+  SpawnFiber(node_.env().executor(), [this] {
+    node_.env().executor().Park(Now() + kStandbyBatchTime);
+    wakes_standbys_ = false;
+    for (auto& [id, entry] : entries_) {
+      if (entry.phase == Phase::kStream && entry.is_standby) Wake(entry);
+    }
+  });
 }
 
 // ---- replies that wait for feeds ----
@@ -254,7 +285,7 @@ void FeedDirectory::UpdateAnswerGate() {
   bool streams = false;
   StreamOffset sent = AnswerGate::kAllSent;
   for (const auto& [id, entry] : entries_) {
-    if (entry.gone || entry.phase != Phase::kStream) continue;
+    if (entry.gone || entry.phase != Phase::kStream || entry.is_standby) continue;
     streams = true;
     if (entry.caught_up) sent = std::min(sent, entry.sent);
   }
@@ -272,14 +303,14 @@ void FeedDirectory::Pull(ClientId id) {
   const std::span<char> out = entry.port->piece;
   size_t bytes = PullPiece(id, entry, out);
   if (entry.gone) return;
-  bytes += pull_trailer_(id, out.subspan(bytes));
+  if (sync_.enabled()) bytes += sync_.PullCommit(id, out.subspan(bytes));
   counters_.sent_bytes += bytes;
   entry.taken_bytes += bytes;
   entry.idle = bytes == 0;
   if (bytes > 0) DeliverPiece(node_.env().executor(), entry.port, bytes);
-  if (entry.phase != Phase::kStream) return;
-  if (!entry.caught_up && stream_.Unread(id) == 0) {  // F1
-    const Replica* const replica = stream_.replicas().Find(id);
+  if (entry.phase != Phase::kStream || entry.is_standby) return;  // F3
+  if (!entry.caught_up && stream_.Unread(id) == 0) {              // F1
+    const Replica* const replica = Find(id);
     entry.caught_up = replica != nullptr && replica->state == ReplicaState::kOnline;
   }
   UpdateAnswerGate();
@@ -302,7 +333,7 @@ size_t FeedDirectory::PullPiece(ClientId id, Entry& entry, std::span<char> out) 
 }
 
 size_t FeedDirectory::PullStream(ClientId id, Entry& entry, std::span<char> out) {
-  const Replica* replica = stream_.replicas().Find(id);
+  const Replica* replica = Find(id);
   const std::string_view misread =
       replica == nullptr ? "" : stream_.MisreadCommand(replica->facts, entry.sent);
   if (!misread.empty()) {
@@ -316,6 +347,11 @@ size_t FeedDirectory::PullStream(ClientId id, Entry& entry, std::span<char> out)
                         Describe(id), MessageOf(entry.spool->status()));
     Drop(id, entry);
     return 0;
+  }
+  if (entry.is_standby) {  // F4
+    const StreamOffset safe_bytes = sync_.SafeEnd() - entry.sent;
+    if (safe_bytes <= 0) return 0;
+    out = out.first(std::min(out.size(), static_cast<size_t>(safe_bytes)));
   }
   const size_t bytes = is_spooled ? entry.spool->Read(out) : stream_.ReadFeed(id, out);
   if (bytes == 0 || replica == nullptr || ReadsFieldDeadlines(replica->facts)) return bytes;
@@ -344,11 +380,11 @@ size_t FeedDirectory::PullCopy(ClientId id, Entry& entry, std::span<char> out) {
 
 void FeedDirectory::EndCopy(ClientId id, Entry& entry) {
   ReleaseCopy(entry);
-  Replica* replica = stream_.replicas().Find(id);
+  Replica* replica = Find(id);
   if (replica == nullptr) return;
   const bool copy_only = replica->facts.snapshot_only || replica->facts.rdb_channel;
-  stream_.replicas().SetState(
-      id, copy_only ? ReplicaState::kSnapshotDone : ReplicaState::kSendSnapshot, Now());
+  TableOf(id).SetState(id, copy_only ? ReplicaState::kSnapshotDone : ReplicaState::kSendSnapshot,
+                       Now());
   // Nothing more comes, and the replica closes; or it finds the mark at the end of what it reads, and nothing may stand behind
   // that.
   entry.phase = Phase::kAwaitAck;
@@ -358,13 +394,13 @@ void FeedDirectory::EndCopy(ClientId id, Entry& entry) {
 
 void FeedDirectory::BeginStream(ClientId id, Entry& entry) {
   entry.phase = Phase::kStream;
-  stream_.replicas().SetState(id, ReplicaState::kOnline, Now());
+  TableOf(id).SetState(id, ReplicaState::kOnline, Now());
   UpdateAnswerGate();
   state().log.Notice("Synchronization with replica {} succeeded", Describe(id));
 }
 
 void FeedDirectory::OnAlive(ClientId id) {
-  Replica* replica = stream_.replicas().Find(id);
+  Replica* replica = Find(id);
   if (replica == nullptr) return;
   replica->last_ack = Now();
   if (const auto& watch = entries_.at(id.value).link_watch) watch->NoteInput();
@@ -372,7 +408,7 @@ void FeedDirectory::OnAlive(ClientId id) {
 
 void FeedDirectory::OnAck(ClientId id, StreamOffset acked, StreamOffset on_disk) {
   const auto found = entries_.find(id.value);
-  Replica* replica = stream_.replicas().Find(id);
+  Replica* replica = Find(id);
   if (found == entries_.end() || replica == nullptr) return;
   Entry& entry = found->second;
   if (replica->state == ReplicaState::kSnapshotDone) return;
@@ -382,7 +418,8 @@ void FeedDirectory::OnAck(ClientId id, StreamOffset acked, StreamOffset on_disk)
     BeginStream(id, entry);
     Wake(entry);
   }
-  stream_.replicas().RecordAck(id, acked, on_disk, stream_.offset(), Now());
+  TableOf(id).RecordAck(id, acked, on_disk, stream_.offset(), Now());
+  if (entry.is_standby) standbys_.OnAck(*replica);
 }
 
 // ---- time ----
@@ -390,7 +427,9 @@ void FeedDirectory::OnAck(ClientId id, StreamOffset acked, StreamOffset on_disk)
 void FeedDirectory::Tick(Instant now) {
   const config::Options& options = state().options();
   const Duration timeout = Duration::Seconds(options.repl_timeout);
-  for (const ClientId id : stream_.replicas().TimedOut(timeout, now)) {
+  std::vector<ClientId> silent = stream_.replicas().TimedOut(timeout, now);
+  std::ranges::copy(standbys_.feeds().TimedOut(timeout, now), std::back_inserter(silent));
+  for (const ClientId id : silent) {
     state().log.Warning("Disconnecting timedout replica (streaming sync): {}", Describe(id));
     Drop(id, entries_.at(id.value));
   }
@@ -415,11 +454,9 @@ void FeedDirectory::Tick(Instant now) {
 
 // It has the copy, and says while it loads that it lives, with a line feed each second. Who takes nothing but the copy does not.
 bool FeedDirectory::IsSilent(ClientId id, const Entry& entry, Instant now) const {
-  const auto found = stream_.replicas().all().find(id.value);
-  if (found == stream_.replicas().all().end()) return false;
-  const Replica& replica = found->second;
-  if (replica.state == ReplicaState::kSnapshotDone) return false;
-  return now - std::max(entry.last_progress, replica.last_ack) >
+  const Replica* const replica = Find(id);
+  if (replica == nullptr || replica->state == ReplicaState::kSnapshotDone) return false;
+  return now - std::max(entry.last_progress, replica->last_ack) >
          Duration::Seconds(node_.state(0).options().repl_timeout);
 }
 
@@ -439,7 +476,8 @@ void FeedDirectory::CheckLimits(ClientId id, Entry& entry, Instant now) {
 }
 
 bool FeedDirectory::SlowsWrites(ClientId id) {
-  const Replica* const replica = stream_.replicas().Find(id);
+  if (IsStandby(id)) return false;  // F3
+  const Replica* const replica = Find(id);
   if (replica == nullptr || replica->state != ReplicaState::kOnline || replica->in_sync)
     return true;
   // A replica that has not acknowledged yet may still be loading.
@@ -477,7 +515,7 @@ HeldBuffer FeedDirectory::HeldBy(Entry& entry, size_t shared_bytes) {
     Drop(entry.id, entry);
     return name;
   };
-  const Replica* const replica = stream_.replicas().Find(entry.id);
+  const Replica* const replica = Find(entry.id);
   if (replica == nullptr || replica->state == ReplicaState::kOnline) return buffer;
   if (entry.spool != nullptr) buffer.taken_bytes += entry.spool->written_bytes();
   const bool is_copying = copying_ && entry.phase != Phase::kAwaitAck;
@@ -522,251 +560,6 @@ size_t FeedDirectory::waiting_for_main_channel() const {
   size_t count = 0;
   for (const auto& [id, entry] : entries_) count += KnowsCopyClient(ClientId{id}) ? 1 : 0;
   return count;
-}
-
-// ---- full syncs ----
-
-bool FeedDirectory::CopyIsDue(Instant now) const {
-  if (!FenceAllowsFullSync(node_.state(0).fence, now)) return false;
-  const config::Options& options = node_.state(0).options();
-  Duration delay =
-      options.repl_diskless_sync ? Duration::Seconds(options.repl_diskless_sync_delay) : Duration{};
-  // The delay lets replicas share a copy, and the controller sends all of a shard's at once.
-  if (options.elastic_shards.on()) delay = std::min(delay, Duration::Millis(200));
-  int64_t waiting = 0;
-  bool waited = false;
-  for (const auto& [id, entry] : entries_) {
-    if (entry.phase != Phase::kWaitCopy || entry.gone) continue;
-    ++waiting;
-    waited = waited || now - entry.since >= delay || !entry.marked;
-  }
-  const int64_t enough = options.repl_diskless_sync_max_replicas;
-  return waited || (enough > 0 && waiting >= enough);
-}
-
-void FeedDirectory::StartCopy() {
-  std::vector<ClientId> ids;
-  bool on_disk = !state().options().repl_diskless_sync;
-  CopyContent content = CopyContent::kAll;
-  bool new_redis = false;
-  for (const auto& [id, entry] : entries_) {
-    if (entry.phase != Phase::kWaitCopy || entry.gone) continue;
-    // One copy serves those who want the same; the others wait for the next.
-    const Replica* replica = stream_.replicas().Find(ClientId{id});
-    const CopyContent wanted = replica != nullptr ? replica->facts.content : content;
-    const bool is_new_redis = replica != nullptr && IsNewRedis(replica->facts);
-    if (ids.empty()) std::tie(content, new_redis) = std::tuple(wanted, is_new_redis);
-    if (wanted != content || is_new_redis != new_redis) continue;
-    ids.push_back(ClientId{id});
-    on_disk = on_disk || !entry.marked;
-  }
-  copying_ = true;
-  copies_to_file_ = on_disk;
-  file_sent_.reset();
-  SpawnFiber(node_.env().executor(), [this, ids = std::move(ids), on_disk, content] {
-    RunCopy(ids, on_disk, content);
-    copying_ = false;
-  });
-}
-
-double FeedDirectory::CopyProgress() const {
-  if (file_sent_) return (1 + *file_sent_) / 2;
-  const SnapshotProgress snapshot = node_.snapshots().progress();
-  const double written =
-      static_cast<double>(snapshot.keys_done + 1) / static_cast<double>(snapshot.keys_total + 1);
-  return std::min(written, 1.0) / (copies_to_file_ ? 2 : 1);
-}
-
-void FeedDirectory::RunCopy(std::vector<ClientId> ids, bool on_disk, CopyContent content) {
-  if (!stream_.active()) {
-    stream_.Activate();
-    // Writes so far may not have moved the offset, and the replica must be ahead of an earlier snapshot.
-    if (state().options().cluster_enabled && !state().options().appendonly) stream_.AppendPing();
-    host_.SetJournaling(true);
-    state().log.Notice("Replication backlog created, my new replication IDs are '{}' and '{}'",
-                       stream_.lineage().id(), stream_.lineage().id2());
-  }
-  const int written = static_cast<int>(state().options().rdb_write_version);
-  int rdb_version = kOwnRdbVersion;
-  for (const ClientId id : ids) {
-    const Replica* replica = stream_.replicas().Find(id);
-    if (replica == nullptr) continue;
-    if (IsNewRedis(replica->facts)) {  // so are all of them
-      rdb_version = persist::kRdbVersionRedisMax;
-      break;
-    }
-    rdb_version = std::min(rdb_version, RdbVersionFor(replica->facts.version, kOwnRdbVersion));
-    // Redis 6 tells no version, like 7.0, and is known by the option alone.
-    if (replica->facts.version == 0) rdb_version = std::min(rdb_version, written);
-  }
-  state().log.Notice("Starting a full synchronization of {} replicas, target: {}", ids.size(),
-                     on_disk ? "a file" : "memory");
-  const Instant begun = Now();
-  // Where that mistake was made, the older version lacked types that were in use.
-  const bool unfit = NORN_PLANTED("B47") && rdb_version < kOwnRdbVersion;
-  const absl::Status status = unfit     ? absl::UnimplementedError("a key is of no type of RDB 10")
-                              : on_disk ? CopyThroughDisk(ids, rdb_version, content)
-                                        : CopyThroughMemory(ids, rdb_version, content);
-  if (status.ok()) {
-    state().log.Notice("Full synchronization snapshot sent in {} ms", (Now() - begun).millis());
-    return;
-  }
-  if (!absl::IsUnimplemented(status)) {  // else each refusal is logged already
-    state().log.Warning("Full synchronization of replicas failed: {}", MessageOf(status));
-  }
-  for (const ClientId id : ids) {
-    const auto found = entries_.find(id.value);
-    const bool served = found == entries_.end() || found->second.phase == Phase::kAwaitAck ||
-                        found->second.phase == Phase::kStream ||
-                        found->second.phase == Phase::kRefused;
-    if (!served) Drop(id, found->second);
-  }
-}
-
-std::string FeedDirectory::WhyUnreadable(std::string_view key) {
-  constexpr size_t kShownBytes = 128;
-  return fmt::format(
-      "the hash {} has fields with deadlines, which this replica cannot read: set "
-      "rdb-write-version 12 if it is Redis 8, upgrade it (Valkey 9.0, or this norn), or remove "
-      "the deadlines (HPERSIST)",
-      QuoteWord(key.substr(0, kShownBytes)));
-}
-
-bool FeedDirectory::ReadsFieldDeadlines(const ReplicaFacts& facts) const {
-  return norn::ReadsFieldDeadlines(facts.version) || IsNewRedis(facts);
-}
-
-bool FeedDirectory::IsNewRedis(const ReplicaFacts& facts) const {
-  return facts.version == 0 &&
-         node_.state(0).options().rdb_write_version == persist::kRdbVersionRedisMax;
-}
-
-absl::Status FeedDirectory::RefuseOldReaders(const std::string& key, std::vector<ClientId>& ids) {
-  const auto refuse = [&](ClientId id) {
-    const auto found = entries_.find(id.value);
-    if (found == entries_.end() || found->second.gone) return true;
-    const Replica* replica = stream_.replicas().Find(id);
-    if (replica == nullptr || ReadsFieldDeadlines(replica->facts)) return false;
-    const std::string why = WhyUnreadable(key);
-    state().log.Warning("Cannot synchronize replica {}: {}", Describe(id), why);
-    Entry& entry = found->second;
-    entry.preamble = fmt::format("-ERR {}\r\n", why);
-    entry.phase = Phase::kRefused;
-    entry.last_progress = Now();
-    Wake(entry);
-    return true;
-  };
-  std::erase_if(ids, refuse);
-  return ids.empty() ? absl::UnimplementedError("no replica can read the data") : absl::OkStatus();
-}
-
-// Who waited is given its line and its place in the stream; the copy's own bytes follow by Attach.
-SnapshotPlace FeedDirectory::Cut(const std::vector<ClientId>& ids) {
-  SnapshotPlace place;
-  place.id = stream_.lineage().id();
-  place.offset = stream_.offset();
-  if (stream_.following() && stream_.stream_db()) place.stream_db = stream_.stream_db()->value;
-  for (const ClientId id : ids) {
-    const auto found = entries_.find(id.value);
-    if (found == entries_.end() || found->second.gone) continue;
-    Entry& entry = found->second;
-    Replica* replica = stream_.replicas().Find(id);
-    entry.preamble =
-        replica->facts.rdb_channel ? stream_.EndOffsetLine(id) : stream_.FullSyncLine();
-    // Who asks with SYNC knows no histories: the copy's length is the first thing that it reads.
-    if (!replica->facts.acknowledges) entry.preamble.clear();
-    if (!replica->facts.snapshot_only || replica->facts.rdb_channel) {
-      stream_.StartFeed(id, place.offset);
-    }
-  }
-  return place;
-}
-
-void FeedDirectory::Attach(ClientId id, const std::shared_ptr<SnapshotPayload>& payload,
-                           std::string header) {
-  const auto found = entries_.find(id.value);
-  if (found == entries_.end() || found->second.gone) return;
-  Entry& entry = found->second;
-  entry.preamble += header;
-  entry.payload = payload;
-  entry.reader = payload->AddReader();
-  entry.phase = Phase::kCopy;
-  entry.last_progress = Now();
-  stream_.replicas().SetState(id, ReplicaState::kSendSnapshot, Now());
-  Wake(entry);
-}
-
-absl::Status FeedDirectory::CopyThroughMemory(std::vector<ClientId> ids, int rdb_version,
-                                              CopyContent content) {
-  const uint64_t a = marks_.Next();
-  const uint64_t b = marks_.Next();
-  const uint64_t c = marks_.Next();
-  const std::string mark = ReplicationIdFrom(a, b, c);
-  const auto payload = std::make_shared<SnapshotPayload>(node_.env().executor(), mark);
-  payload->SetWake([this, raw = payload.get()] {
-    for (auto& [id, entry] : entries_) {
-      if (entry.payload.get() == raw) Wake(entry);
-    }
-  });
-  payload->SetDrop([this, raw = payload.get()] { return DropSlowestReader(*raw); });
-  const auto at_cut = [&] {
-    const SnapshotPlace place = Cut(ids);
-    for (const ClientId id : ids) Attach(id, payload, fmt::format("$EOF:{}\r\n", mark));
-    return place;
-  };
-  const auto at_timed_hash = [&](const std::string& key) { return RefuseOldReaders(key, ids); };
-  const absl::Status status =
-      host_.WriteSnapshot(rdb_version, content, at_cut, at_timed_hash, *payload);
-  payload->End(status.ok());
-  return status;
-}
-
-absl::Status FeedDirectory::CopyThroughDisk(std::vector<ClientId> ids, int rdb_version,
-                                            CopyContent content) {
-  const std::string path = fmt::format("{}/temp-repl-{}-{}.rdb", state().options().dir,
-                                       node_.env().Stats().pid, ++copies_);
-  env::Disk& disk = node_.env().disk();
-  auto file = disk.Open(path, env::OpenMode::kCreateOrTrim);
-  if (!file.ok()) return file.status();
-  persist::FileSink sink(**file);
-  absl::Status status = host_.WriteSnapshot(
-      rdb_version, content, [&] { return Cut(ids); },
-      [&](const std::string& key) { return RefuseOldReaders(key, ids); }, sink);
-  if (status.ok()) status = sink.Flush();
-  if (status.ok()) status = SendFile(ids, path);
-  disk.Remove(path).IgnoreError();
-  return status;
-}
-
-absl::Status FeedDirectory::SendFile(const std::vector<ClientId>& ids, const std::string& path) {
-  auto file = node_.env().disk().Open(path, env::OpenMode::kRead);
-  if (!file.ok()) return file.status();
-  const auto size = (*file)->Size();
-  if (!size.ok()) return size.status();
-  const auto payload = std::make_shared<SnapshotPayload>(node_.env().executor(), "");
-  payload->SetWake([this, raw = payload.get()] {
-    for (auto& [id, entry] : entries_) {
-      if (entry.payload.get() == raw) Wake(entry);
-    }
-  });
-  for (const ClientId id : ids) {
-    const auto found = entries_.find(id.value);
-    if (found != entries_.end()) found->second.marked = false;
-    Attach(id, payload, fmt::format("${}\r\n", *size));
-  }
-  std::string piece(kFilePieceBytes, '\0');
-  absl::Status status;
-  for (uint64_t at = 0; at < *size && status.ok();) {
-    const auto read = (*file)->Read(at, piece);
-    status = read.status();
-    if (!status.ok()) break;
-    if (*read == 0) status = absl::DataLossError(path + ": shorter than it was");
-    at += *read;
-    file_sent_ = static_cast<double>(at) / static_cast<double>(*size);
-    if (*read > 0) status = payload->Write(std::string_view(piece).substr(0, *read));
-  }
-  payload->End(status.ok());
-  return status;
 }
 
 }  // namespace norn::net

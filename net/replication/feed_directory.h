@@ -11,8 +11,15 @@
 //
 //   F1  An online replica is caught up from the moment that its feed takes the end of the stream.
 //   F2  That ends before its feed waits for room in the socket. So replies wait for this node's threads, never for a replica.
+//
+// A standby (standby.h) never delays the shard, and never has what a failover takes back.
+//
+//   F3  Its feed is in a table of its own, is never caught up, and slows no writes.
+//   F4  It gets the stream, and a snapshot, only up to SyncReplication::SafeEnd.
+//   F5  Its snapshot goes through a file, is not shared with replicas, and is sent while the next one may be written.
+//
+// feed_copies.cc has the full syncs.
 
-#include <functional>
 #include <map>
 #include <memory>
 #include <span>
@@ -23,10 +30,12 @@
 #include "engine/replication/field_deadline_watch.h"
 #include "engine/replication/host.h"
 #include "engine/replication/primary.h"
+#include "engine/replication/standby_table.h"
 #include "net/peer/link_monitor.h"
 #include "net/replication/replica_feed.h"
 #include "net/replication/snapshot_payload.h"
 #include "net/replication/stream_spool.h"
+#include "net/replication/sync_replication.h"
 #include "net/wire/output.h"
 
 namespace norn::net {
@@ -46,10 +55,8 @@ class FeedDirectory {
     uint64_t sent_bytes = 0;
   };
 
-  // Writes what a replica is told behind its piece of the stream (SyncReplication::PullCommit), and returns the size.
-  using PullTrailer = std::function<size_t(ClientId id, std::span<char> out)>;
-
-  FeedDirectory(Node& node, ReplicationHost& host, PrimaryStream& stream, PullTrailer pull_trailer);
+  // All outlive this. `sync` may be constructed later.
+  FeedDirectory(Node& node, ReplicationHost& host, PrimaryStream& stream, SyncReplication& sync);
 
   Admission Admit(ClientId id, const ReplicaFacts& facts, const SyncRequest& request);
   // Lets the monitor close an admitted feed, if its replica is a node of that cluster.
@@ -66,11 +73,16 @@ class FeedDirectory {
   void OnAck(ClientId id, StreamOffset acked, StreamOffset on_disk);
   // Ends every feed: replicas must ask again, because the history changed.
   void DropAll();
-  // Of those, the ones that wait for a full copy or take one.
+  // Of those, the standbys, or all others.
+  void DropStandbys() { DropByKind(/*standbys=*/true); }
+  void DropReplicas() { DropByKind(/*standbys=*/false); }
+  // Of all, the ones that wait for a full copy or take one.
   void DropCopies();
   // The network has all of the stream that there is for replicas.
   bool AllSent() const;
   void WakeStreams();
+  // Wakes the standbys' feeds a few milliseconds from now, so that many writes share one system call.
+  void WakeStandbysSoon();
   // Ten times a second: full copies that are due, silent replicas, those over their output limits.
   void Tick(Instant now);
   // Once a second.
@@ -78,6 +90,10 @@ class FeedDirectory {
 
   bool KnowsCopyClient(ClientId id) const;
   size_t waiting_for_main_channel() const;
+  StandbyTable& standbys() { return standbys_; }
+  bool IsStandby(ClientId id) const;
+  // Tells whether a replica or a standby is attached.
+  bool HasFeeds() const { return !stream_.replicas().empty() || !standbys_.feeds().empty(); }
   const Counters& counters() const { return counters_; }
   const SpoolTotals& spools() const { return spools_; }
   void ResetCounters() {
@@ -95,6 +111,8 @@ class FeedDirectory {
     bool caught_up = false;  // F1, F2
     StreamOffset sent = 0;   // while caught up: its socket has the stream up to here
     bool gone = false;
+    bool is_standby = false;
+    bool has_cut = false;  // a snapshot for it has begun
     bool keep_alive_due = false;
     bool has_full_sync = false;  // it did not resume
     bool marked =
@@ -113,6 +131,14 @@ class FeedDirectory {
     std::unique_ptr<LinkWatch> link_watch;
   };
 
+  ReplicaTable& TableOf(ClientId id) {
+    return IsStandby(id) ? standbys_.feeds() : stream_.replicas();
+  }
+  // Both return null for a feed that was dropped.
+  Replica* Find(ClientId id) { return TableOf(id).Find(id); }
+  const Replica* Find(ClientId id) const;
+  void RemoveFromTable(ClientId id);
+  void DropByKind(bool standbys);
   size_t PullPiece(ClientId id, Entry& entry, std::span<char> out);
   size_t PullPreamble(Entry& entry, std::span<char> out);
   size_t PullCopy(ClientId id, Entry& entry, std::span<char> out);
@@ -128,9 +154,13 @@ class FeedDirectory {
   void ReleaseCopy(Entry& entry);
   // Starts, advances or ends the spool of the entry's stream, as its full sync requires.
   void PollSpool(Entry& entry);
+  static bool AwaitsCut(const Entry& entry);
   bool CopyIsDue(Instant now) const;
   void StartCopy();
   void RunCopy(std::vector<ClientId> ids, bool on_disk, CopyContent content);
+  // Drops those of `ids` that a failed snapshot has left without their copy.
+  void DropUnserved(const std::vector<ClientId>& ids);
+  void WakeReadersOf(const SnapshotPayload& payload);
   void Attach(ClientId id, const std::shared_ptr<SnapshotPayload>& payload, std::string header);
   SnapshotPlace Cut(const std::vector<ClientId>& ids);
   bool ReadsFieldDeadlines(const ReplicaFacts& facts) const;
@@ -144,6 +174,8 @@ class FeedDirectory {
   absl::Status CopyThroughMemory(std::vector<ClientId> ids, int rdb_version, CopyContent content);
   absl::Status CopyThroughDisk(std::vector<ClientId> ids, int rdb_version, CopyContent content);
   absl::Status SendFile(const std::vector<ClientId>& ids, const std::string& path);
+  // F4, F5. Removes the file at the end.
+  void SendFileToStandbys(const std::vector<ClientId>& ids, const std::string& path);
   bool IsSilent(ClientId id, const Entry& entry, Instant now) const;
   // Tells whether a feed that has been silent since the bus reached its replica again should end.
   bool ExpectsInput(const Entry& entry);
@@ -166,7 +198,9 @@ class FeedDirectory {
   Node& node_;
   ReplicationHost& host_;
   PrimaryStream& stream_;
-  const PullTrailer pull_trailer_;
+  SyncReplication& sync_;
+  StandbyTable standbys_;
+  bool wakes_standbys_ = false;  // WakeStandbysSoon has a wake pending
   std::map<uint64_t, Entry> entries_;
   bool copying_ = false;
   uint64_t copies_ = 0;

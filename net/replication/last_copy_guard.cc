@@ -2,7 +2,6 @@
 
 #include <fmt/format.h>
 
-#include <functional>
 #include <string>
 
 #include "engine/base/status.h"
@@ -11,11 +10,8 @@
 namespace norn::net {
 
 void LastCopyGuard::Start() {
-  if (node_.state(0).options().cluster_enabled) return;
-  NodeReplication& host = node_.replication_host();
-  host.SetTermHooks({.before_swap = std::bind_front(&LastCopyGuard::BeforeSwap, this)});
   // Also where replication cannot resume from the log, as after a power failure.
-  const std::optional<persist::AofEnd>& end = host.log().loaded_end();
+  const std::optional<persist::AofEnd>& end = node_.replication_host().log().loaded_end();
   if (end && end->position)
     earlier_ = {.id = end->position->replication_id, .offset = end->position->offset};
 }
@@ -36,14 +32,18 @@ bool LastCopyGuard::IsIn(const persist::RdbInfo& copy) const {
          (own.offset <= *shared || EndOfWrites(stream_.backlog(), *shared, own.offset) == *shared);
 }
 
-absl::Status LastCopyGuard::BeforeSwap(const persist::RdbInfo& copy) {
-  if (may_erase_ || config::IsCache(node_.state(0).options()) || IsIn(copy))
-    return absl::OkStatus();
+absl::StatusOr<std::string> LastCopyGuard::SetAside() {
   constexpr size_t kTagIdChars = 12;
   const ResumePoint own = Position();
   const bool is_known = own.id.size() == kReplicationIdChars;
-  const absl::StatusOr<std::string> path = node_.replication_host().persistence().SetAside(
+  return node_.replication_host().persistence().SetAside(
       is_known ? fmt::format("-{}-{}", own.id.substr(0, kTagIdChars), own.offset) : "");
+}
+
+absl::Status LastCopyGuard::BeforeSwap(const persist::RdbInfo& copy) {
+  if (may_erase_ || config::IsCache(node_.state(0).options()) || IsIn(copy))
+    return absl::OkStatus();
+  const absl::StatusOr<std::string> path = SetAside();
   if (!path.ok()) {
     return absl::UnavailableError(
         fmt::format("the primary may lack this replica's writes, and they cannot be saved aside: "

@@ -1,13 +1,15 @@
 #pragma once
 // Outside a cluster: sets a replica's data aside before a full sync, if its primary has returned without that data's history. The replica
 // then follows as usual, since refusing would leave it stale. REPLICAOF is an order to erase. In a cluster, net/cluster/term_recorder.h
-// decides.
+// decides, and for a standby standby.h.
 //
 // Executor 0.
 
 #include <absl/status/status.h>
+#include <absl/status/statusor.h>
 
 #include <optional>
+#include <string>
 
 #include "engine/node/node.h"
 #include "engine/persist/rdb_loader.h"
@@ -27,11 +29,16 @@ class LastCopyGuard {
   void BeforeHistoryChanges();
   // The data is a state of the primary's.
   void OnStreamBegan();
+  // NodeReplication::TermHooks::before_swap. Parks.
+  absl::Status BeforeSwap(const persist::RdbInfo& copy);
+
+  // Returns where the data stands, also if replication cannot resume there.
+  ResumePoint Position() const { return earlier_.value_or(stream_.resume_point()); }
+  // Saves the data under a name that tells Position. Returns the path; "" if there is nothing to keep. Parks.
+  absl::StatusOr<std::string> SetAside();
 
  private:
-  ResumePoint Position() const { return earlier_.value_or(stream_.resume_point()); }
   bool IsIn(const persist::RdbInfo& copy) const;
-  absl::Status BeforeSwap(const persist::RdbInfo& copy);
 
   Node& node_;
   const PrimaryStream& stream_;

@@ -42,7 +42,9 @@ ReplicaFeed::Start ReplicaFeed::Begin(ExecutorState& state, std::string_view unr
   port_ = {.stream = &stream_, .piece = {piece_.get(), kPieceBytes.value()}};
   Admission admission;
   if (request.failover) {
-    OnFiberAtZero(executor, [&] { admission.line = replication_.TakeOver(request.id); });
+    OnFiberAtZero(executor, [&] {
+      admission.line = replication_.TakeOver(request, session_.replica->facts);
+    });
   }
   if (admission.line.empty()) {
     AtZero(executor,

@@ -1,6 +1,5 @@
 #include "net/replication/replica_link.h"
 
-#include <absl/strings/str_split.h>
 #include <fmt/format.h>
 
 #include <algorithm>
@@ -27,6 +26,9 @@
 namespace norn::net {
 namespace {
 
+// A standby cannot resume once it has missed two failovers, which a rolling restart makes in quick succession.
+constexpr Duration kStandbyHurryTime = Duration::Seconds(3);
+constexpr Duration kStandbyRetry = Duration::Millis(100);
 constexpr Duration kProgressEvery = Duration::Seconds(5);
 // How long the gathering of the stream may take to notice that the copy is loaded.
 constexpr Duration kGatherTurn = Duration::Millis(50);
@@ -37,12 +39,14 @@ constexpr Duration kDrainTimeMax = Duration::Millis(20);
 }  // namespace
 
 ReplicaLink::ReplicaLink(Node& node, ReplicationHost& host, PrimaryStream& stream,
-                         SyncReplication& sync, TlsEndpoint& tls, LinkOwner& owner)
+                         SyncReplication& sync, TlsEndpoint& tls, Standby& standby,
+                         LinkOwner& owner)
     : node_(node),
       host_(host),
       stream_(stream),
       sync_(sync),
       tls_(tls),
+      standby_(standby),
       owner_(owner),
       pause_(node.env().executor()),
       ended_(node.env().executor()) {}
@@ -88,7 +92,10 @@ void ReplicaLink::Run(uint64_t generation) {
       status_.down_since = now;
     }
     status_.state = LinkState::kConnect;
-    const Instant again = course.had_taken_over ? now : now + policy_.delay();
+    const bool hurries = standby_.is_active() && !course.copied && status_.was_up &&
+                         now - status_.down_since < kStandbyHurryTime;
+    const Duration delay = hurries ? std::min(policy_.delay(), kStandbyRetry) : policy_.delay();
+    const Instant again = course.had_taken_over ? now : now + delay;
     while (!Stopped(generation) && Now() < again && !retries_soon_) pause_.Wait(again);
     while (!Stopped(generation) && waits_for_order_) pause_.Wait(Instant::Never());
   }
@@ -207,6 +214,8 @@ void ReplicaLink::Serve(PrimaryConnection& link, Course* course) {
       if (!link.Send("SYNC\r\n") || !LoadCopy(link, "", 0)) return;
       break;
     case Verdict::kLater:
+      if (action.text.empty()) return;  // Standby has logged why
+      if (action.text == kCannotResume) return standby_.OnCannotResume();
       log().Notice("Primary is currently unable to PSYNC but should be in the future: {}",
                    action.text);
       return;
@@ -214,14 +223,16 @@ void ReplicaLink::Serve(PrimaryConnection& link, Course* course) {
       log().Warning("Handshake with the primary failed: {}", action.text);
       return;
   }
+  if (!expected_) standby_.OnStreamBegan();
   course->stream_since = Now();
   ApplyStream(link, course);
 }
 
 bool ReplicaLink::Resume(const std::string& primary_id) {
-  if (told_terms_ && told_id_ != primary_id) return false;
-  if (told_terms_) stream_.SetTerms(*told_terms_);
-  resume_target_ = told_terms_ ? told_offset_ : 0;
+  if (told_ && told_->id != primary_id) return false;
+  if (!expected_ && !standby_.OnResumed(primary_id)) return false;
+  if (told_) stream_.SetTerms(told_->history);
+  resume_target_ = told_ ? told_->offset : 0;
   log().Notice("Successful partial resynchronization with primary.");
   if (applier_.in_transaction()) NORN_COVER("resume_in_transaction");
   const bool new_id = stream_.AdoptContinue(primary_id);
@@ -287,6 +298,11 @@ Handshake::Action ReplicaLink::Talk(PrimaryConnection& link, Handshake handshake
       }
       if (!LearnTerms(link)) return {Handshake::Verdict::kFailed, "the connection was lost", -1};
     }
+    const bool is_outside = !expected_ && !failover_;
+    if (action.verdict == Handshake::Verdict::kSend && handshake.is_at_psync() && is_outside) {
+      action = AskOutside(link, handshake);
+      if (action.verdict != Handshake::Verdict::kSend) return action;
+    }
     if (action.verdict == Handshake::Verdict::kSend && !link.Send(action.text)) {
       return {Handshake::Verdict::kFailed, "the connection was lost", -1};
     }
@@ -324,7 +340,8 @@ std::optional<std::string> ReplicaLink::LogInAs(PrimaryConnection& link, Credent
 
 bool ReplicaLink::LearnUpstream(PrimaryConnection& link) {
   if (!on_upstream_ || !expected_ || &link != link_) return true;
-  if (!link.Send(RespCommand({"REPLCONF", "UPSTREAM", "?"}))) return false;
+  const std::string self = expected_->directory->Keys().id;
+  if (self.empty() || !link.Send(RespCommand({"REPLCONF", "UPSTREAM", self}))) return false;
   const std::optional<std::string> line = link.reader().ReadLine();
   // An earlier release copies no outside server.
   if (line && line->starts_with("-ERR Unrecognized REPLCONF option")) return on_upstream_("");
@@ -333,20 +350,42 @@ bool ReplicaLink::LearnUpstream(PrimaryConnection& link) {
 
 // A full sync carries the term history, and the stream does not.
 bool ReplicaLink::LearnTerms(PrimaryConnection& link) {
-  told_terms_.reset();
+  told_.reset();
   if (!expected_) return true;
   if (!link.Send(RespCommand({"REPLCONF", "TERMS", "?"}))) return false;
   const std::optional<std::string> line = link.reader().ReadLine();
   if (!line) return false;
   // Earlier releases and other servers refuse it.
-  if (!line->starts_with('+')) return true;
-  const std::vector<std::string> words = absl::StrSplit(line->substr(1), ' ');
-  const std::optional<int64_t> offset = words.size() == 3 ? ParseInt64(words[1]) : std::nullopt;
-  if (!offset) return true;
-  told_id_ = words[0];
-  told_offset_ = *offset;
-  told_terms_ = TermHistory::Parse(words[2]);
+  if (line->starts_with('+')) told_ = ToldTerms::Parse(std::string_view(*line).substr(1));
   return true;
+}
+
+Handshake::Action ReplicaLink::AskOutside(PrimaryConnection& link, const Handshake& handshake) {
+  using Verdict = Handshake::Verdict;
+  Standby::Source source{.is_endpoint = handshake.primary_is_endpoint()};
+  std::string questions = RespCommand({"REPLCONF", "TERMS", "?"});
+  if (source.is_endpoint) {
+    const std::string id = standby_.OnEndpoint() ? owner_.StandbyId() : "";
+    if (id.empty()) return {Verdict::kLater, "this node cannot become a standby yet"};
+    questions += RespCommand({"REPLCONF", "STANDBY", id});
+  }
+  if (handshake.primary_is_norn()) {
+    source.asked_at = Now();
+    const std::optional<std::string> line =
+        link.Send(questions) ? link.reader().ReadLine() : std::nullopt;
+    if (!line || (source.is_endpoint && !link.reader().ReadLine())) {
+      return {Verdict::kFailed, "the connection was lost"};
+    }
+    if (line->starts_with('+')) source.terms = ToldTerms::Parse(std::string_view(*line).substr(1));
+    const ToldTerms::Role role = source.terms ? source.terms->role : ToldTerms::Role::kUntold;
+    if (source.is_endpoint && role == ToldTerms::Role::kUntold) {
+      return {Verdict::kLater, source.terms ? "the shard's primary runs norn 0.7.0" : *line};
+    }
+    if (role == ToldTerms::Role::kWrites) owner_.OnSourceWrites(source.terms->history.shard());
+  }
+  const std::optional<PsyncMode> mode = standby_.Plan(std::move(source));
+  return mode ? Handshake::Action{Verdict::kSend, handshake.Psync(*mode)}
+              : Handshake::Action{Verdict::kLater};
 }
 
 // ---- full sync ----

@@ -25,6 +25,7 @@
 #include "net/replication/link_reader.h"
 #include "net/replication/primary_connection.h"
 #include "net/replication/read_ahead.h"
+#include "net/replication/standby.h"
 #include "net/replication/stream_parser.h"
 #include "net/replication/sync_replication.h"
 #include "net/wire/resp_parser.h"
@@ -47,12 +48,16 @@ class LinkOwner {
   virtual void OnResumed(bool new_id) = 0;
   // How the target of FAILOVER answered; empty: it took over.
   virtual void OnFailoverAnswer(std::string_view refusal) = 0;
+  // Returns the name under which a source lists this standby; empty if there is none yet. Never parks.
+  virtual std::string StandbyId() = 0;
+  // An endpoint has said that its shard takes writes. Never parks.
+  virtual void OnSourceWrites(std::string_view shard) = 0;
 };
 
 class ReplicaLink {
  public:
   ReplicaLink(Node& node, ReplicationHost& host, PrimaryStream& stream, SyncReplication& sync,
-              TlsEndpoint& tls, LinkOwner& owner);
+              TlsEndpoint& tls, Standby& standby, LinkOwner& owner);
 
   // Begins. `failover`: asks the target to take over. Requires: not following.
   void Follow(std::string host, int64_t port, bool failover);
@@ -63,7 +68,7 @@ class ReplicaLink {
   // Empty: none.
   std::string_view expected_id() const { return expected_ ? std::string_view(expected_->id) : ""; }
   // The member of the last handshake keeps a term history.
-  bool primary_has_terms() const { return told_terms_.has_value(); }
+  bool primary_has_terms() const { return told_.has_value(); }
   // Where that member's stream ended when this link last resumed. 0 after a full sync, and without a term history.
   StreamOffset resume_target() const { return resume_target_; }
   // The next primary is a server outside the cluster.
@@ -90,6 +95,8 @@ class ReplicaLink {
   void RetrySoon();
 
   const LinkStatus& status() const { return status_; }
+  // Tells whether the link has applied all that it has read, and waits for more.
+  bool awaits_stream() const { return awaits_stream_; }
   // What this link has acknowledged for the in-sync set; -1: nothing.
   StreamOffset safe_offset() const { return acks_.safe_offset(); }
   // Copies and streams of all primaries.
@@ -130,6 +137,8 @@ class ReplicaLink {
   std::optional<std::string> LogInAs(PrimaryConnection& link, Credentials credentials);
   bool LearnUpstream(PrimaryConnection& link);
   bool LearnTerms(PrimaryConnection& link);
+  // Asks a server outside the cluster what Standby must know. Returns the PSYNC to send, or the end of the handshake.
+  Handshake::Action AskOutside(PrimaryConnection& link, const Handshake& handshake);
   // False: the primary has begun a term since LearnTerms.
   bool Resume(const std::string& primary_id);
   bool LoadCopy(PrimaryConnection& link, std::string primary_id, StreamOffset offset);
@@ -163,14 +172,13 @@ class ReplicaLink {
   PrimaryStream& stream_;
   SyncReplication& sync_;
   TlsEndpoint& tls_;
+  Standby& standby_;
   LinkOwner& owner_;
   LinkStatus status_;
   std::optional<ExpectedNode> expected_;
   std::function<bool(std::string_view)> on_upstream_;
-  std::optional<TermHistory> told_terms_;  // in the last handshake
-  std::string told_id_;                    // the replication id that they end with
-  StreamOffset told_offset_ = 0;           // the end of that stream
-  RedisSpans told_spans_;                  // in the last handshake
+  std::optional<ToldTerms> told_;  // by a member, in the last handshake
+  RedisSpans told_spans_;          // in the last handshake
   StreamOffset resume_target_ = 0;
   bool retries_soon_ = false;
   bool paused_ = false;

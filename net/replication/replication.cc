@@ -10,6 +10,7 @@
 #include <utility>
 
 #include "engine/base/plant.h"
+#include "engine/base/status.h"
 #include "engine/command/errors.h"
 #include "engine/command/status_control.h"
 #include "engine/exec/admit/redirect.h"
@@ -44,7 +45,9 @@ bool MayHaveUndeliveredBytes(PrimaryStream& stream) {
 
 // For a failover the stream stays as the replicas have it, without PING and GETACK.
 bool IsHeld(const ExecutorState& state) {
-  return (state.write_holds & static_cast<uint8_t>(WriteHold::kFailover)) != 0;
+  constexpr auto kHolds =
+      static_cast<uint8_t>(WriteHold::kFailover) | static_cast<uint8_t>(WriteHold::kSwitchover);
+  return (state.write_holds & kHolds) != 0;
 }
 
 // An executor with no more clients leaves them their fibers in WAIT, which is faster.
@@ -57,21 +60,20 @@ Replication::Replication(Node& node, ReplicationHost& host, TlsEndpoint& tls)
       host_(host),
       stream_(static_cast<size_t>(node.state(0).options().repl_backlog_size),
               Prng(node.env().entropy().Next())),
-      feeds_(node, host, stream_,
-             [this](ClientId id, std::span<char> out) {
-               return sync_.enabled() ? sync_.PullCommit(id, out) : 0;
-             }),
+      feeds_(node, host, stream_, sync_),
       waits_(node.env().executor(), stream_),
       sync_(
           node, stream_, [this] { feeds_.WakeStreams(); },
           [this](StreamOffset offset) { link_.AskCommit(offset); }),
-      link_(node, host, stream_, sync_, tls, *this),
+      link_(node, host, stream_, sync_, tls, standby_, *this),
+      standby_(node, tls, stream_, link_, last_copy_, upstream_),
       max_lag_s_(node.state(0).options().min_replicas_max_lag),
       following_(node.executor_count(), 0),
       role_turn_(node.env().executor()),
       orders_(
           node, stream_, sync_, feeds_, [this] { return role_.is_primary(); },
           [this] { RequestAcks(); }) {
+  sync_.SetCommitListener([this] { feeds_.WakeStandbysSoon(); });
   stream_.SetWake([this] { WakeFeedsSoon(); });
   node.replication_host().SetDropHooks(
       {.may_drop = [this] { return !changing_role_ && role_.hooks().MayDropData(); },
@@ -84,7 +86,7 @@ Replication::Replication(Node& node, ReplicationHost& host, TlsEndpoint& tls)
 }
 
 void Replication::Start() {
-  last_copy_.Start();
+  if (!state().options().cluster_enabled) StartWithoutCluster();
   sync_.StartHoldingEvents();
   const config::ReplicaOf& configured = state().options().replicaof;
   const config::ReplicaOf& first = configured.host.empty() ? first_primary_ : configured;
@@ -92,6 +94,17 @@ void Replication::Start() {
 
   next_second_ = Now() + Duration::Seconds(1);
   SpawnFiber(node_.env().executor(), [this] { RunCron(); });
+}
+
+void Replication::StartWithoutCluster() {
+  last_copy_.Start();
+  node_.replication_host().SetTermHooks({.before_swap = [this](const persist::RdbInfo& copy) {
+    return standby_.GuardsData() ? standby_.BeforeSwap(copy) : last_copy_.BeforeSwap(copy);
+  }});
+  if (const absl::Status loaded = upstream_.Load(); !loaded.ok()) {
+    state().log.Warning("Going on without the record of a standby: {}", MessageOf(loaded));
+  }
+  standby_.OnNewPrimary(state().options().replicaof);
 }
 
 void Replication::OnLogSynced() { waits_.Check(host_.LogSyncedOffset()); }
@@ -119,16 +132,25 @@ Admission Replication::Admit(ClientId id, const ReplicaFacts& facts, const SyncR
   if (failover_.active()) {
     return {false, "-NOMASTERLINK Can't SYNC while failing over\r\n"};
   }
+  const bool is_standby = !facts.standby.empty();
+  if (is_standby && (!state().single_server || !state().routes.is_primary || FollowsMember())) {
+    return {false, "-NOMASTERLINK A standby needs the primary of a single shard\r\n"};
+  }
+  if (is_standby && facts.standby == StandbyId()) {
+    return {false, "-NOMASTERLINK A shard cannot be its own standby\r\n"};
+  }
   const std::string_view refusal = role_.SyncRefusal(request, facts);
   if (!refusal.empty()) return {false, std::string(refusal)};
   Admission admission = feeds_.Admit(id, facts, request);
   PeerDirectory* const peers = role_.hooks().Peers();
-  if (admission.admitted && peers != nullptr) feeds_.WatchLink(id, facts, *peers);
+  if (admission.admitted && peers != nullptr && !is_standby) feeds_.WatchLink(id, facts, *peers);
   return admission;
 }
 
 void Replication::Leave(ClientId id) {
+  const bool is_standby = feeds_.IsStandby(id);
   feeds_.Leave(id);
+  if (is_standby) return;
   sync_.OnLeave(id);
   throttle_.OnLeave(id);
   role_.OnReplicaLeft();
@@ -142,6 +164,11 @@ void Replication::OnDataMissed() {
 }
 
 void Replication::OnAck(ClientId id, const Ack& ack) {
+  if (Replica* const standby = feeds_.standbys().feeds().Find(id)) {
+    standby->leaving = ack.report == ApplyReport::kLeaving;
+    standby->rebuilding = ack.rebuilding;
+    return feeds_.OnAck(id, ack.applied, ack.on_disk);
+  }
   Replica* const replica = stream_.replicas().Find(id);
   if (replica != nullptr) replica->leaving = ack.report == ApplyReport::kLeaving;
   feeds_.OnAck(id, ack.applied, ack.on_disk);
@@ -169,28 +196,66 @@ void Replication::UpdateThrottle(Instant now) {
       "(repl-throttling-enabled).");
 }
 
-std::string Replication::TakeOver(const std::string& id) {
-  state().log.Notice("Failover request received for replid {}.", id);
-  if (role_.is_primary()) return "-ERR PSYNC FAILOVER can't be sent to a master.\r\n";
+std::string_view Replication::TakeoverRefusal(const SyncRequest& request,
+                                              const ReplicaFacts& facts) {
+  if (role_.is_primary()) return "can't be sent to a master.";
   if (state().options().cluster_enabled && keeper_ == nullptr) {
-    return "-ERR PSYNC FAILOVER is not allowed in cluster mode.\r\n";
+    return "is not allowed in cluster mode.";
   }
-  if (id != stream_.lineage().id()) {
-    return "-ERR PSYNC FAILOVER replid must match my replid.\r\n";
-  }
-  if (finishing_since_) return "-ERR PSYNC FAILOVER refused: this replica is shutting down.\r\n";
+  if (request.id != stream_.lineage().id()) return "replid must match my replid.";
+  if (finishing_since_) return "refused: this replica is shutting down.";
   if (state().indexes->Rebuilding()) {
     state().log.Warning("Failover request refused: the search indexes are being rebuilt.");
-    return "-ERR PSYNC FAILOVER refused: this replica is rebuilding its search indexes.\r\n";
+    return "refused: this replica is rebuilding its search indexes.";
   }
-  const std::string reply = keeper_ != nullptr ? keeper_->Order("", 0, "failover request")
-                                               : ChangeRole("", 0, "failover request");
-  return reply.starts_with('-') ? reply + "\r\n" : "";
+  const UpstreamRecord& record = upstream_.record();
+  if (!record.at_endpoint && facts.standby.empty()) return {};
+  // W4 of net/cluster/switchover.h. Any other shard would leave the source writing.
+  if (!standby_.is_active() || record.hands_over || facts.standby.empty() ||
+      facts.standby != record.source.shard()) {
+    return "refused: only its source promotes a standby, through the standby's endpoint.";
+  }
+  const bool is_whole = link_.status().error.empty() && !node_.replication_host().data_dropped() &&
+                        link_.status().state != LinkState::kTransfer;
+  return is_whole && request.at == stream_.offset() ? "" : "refused: the offsets differ.";
+}
+
+size_t Replication::CountMembers(StreamOffset offset) {
+  return static_cast<size_t>(
+      std::ranges::count_if(stream_.replicas().all(), [&](const auto& entry) {
+        return entry.second.facts.asked_upstream && entry.second.acked >= offset;
+      }));
+}
+
+void Replication::AwaitMembers(size_t count, StreamOffset offset, Duration patience) {
+  for (const Instant deadline = Now() + patience;
+       CountMembers(offset) < count && Now() < deadline;) {
+    node_.env().executor().Park(Now() + Duration::Millis(1));
+  }
+}
+
+std::string Replication::TakeOver(const SyncRequest& request, const ReplicaFacts& facts) {
+  state().log.Notice("Failover request received for replid {}.", request.id);
+  const size_t members = facts.standby.empty() ? 0 : CountMembers(0);
+  // Until the shard has an in-sync set again, a member that lacks the source's last writes could be elected.
+  if (members > 0 && TakeoverRefusal(request, facts).empty()) {
+    AwaitMembers(members, request.at, Duration::Seconds(1));
+  }
+  const std::string_view refusal = TakeoverRefusal(request, facts);
+  if (!refusal.empty()) return fmt::format("-ERR PSYNC FAILOVER {}\r\n", refusal);
+  constexpr std::string_view kWho = "failover request";
+  const std::string reply =
+      keeper_ != nullptr ? keeper_->Order({.force = true, .who = kWho}) : ChangeRole("", 0, kWho);
+  if (reply.starts_with('-')) return reply + "\r\n";
+  // Once it is answered, the source stops asking, and a member that has not linked again would follow it if elected.
+  AwaitMembers(members, request.at, Duration::Millis(state().options().cluster_node_timeout));
+  return {};
 }
 
 // ---- roles ----
 
-std::string Replication::ReplicaOf(const std::string& host, int64_t port, std::string_view who) {
+std::string Replication::ReplicaOf(const ReplicaOfRequest& request) {
+  const std::string& host = request.host;
   std::string reply;
   OnFiberAtZero(node_.env().executor(), [&] {
     if (host.empty() && node_.replication_host().data_dropped()) {
@@ -202,19 +267,48 @@ std::string Replication::ReplicaOf(const std::string& host, int64_t port, std::s
       reply = "-ERR This replica is shutting down.";
       return;
     }
-    if (keeper_ != nullptr) {
-      reply = keeper_->Order(host, port, who);
-      return;
-    }
-    reply = failover_.active() ? std::string("-ERR REPLICAOF not allowed while failing over.")
-                               : ChangeRole(host, port, who);
+    const size_t members = host.empty() && standby_.is_active() ? CountMembers(0) : 0;
+    reply = keeper_ != nullptr ? keeper_->Order(request) : OrderWithoutCluster(request);
+    if (!request.force || !reply.starts_with('+')) return;
+    // A member that has not linked again knows nothing of the promotion, and would follow the source if elected.
+    if (host.empty()) return AwaitMembers(members, 0, Duration::Seconds(2));
+    // FORCE lasts until the next sync, which must not be a later one that the operator does not foresee.
+    if (role_.link_up()) link_.Drop();
+    link_.RetrySoon();
+    reply = "+OK";
   });
   return reply;
 }
 
+std::string Replication::OrderWithoutCluster(const ReplicaOfRequest& request) {
+  if (failover_.active()) return "-ERR REPLICAOF not allowed while failing over.";
+  if (request.host.empty() && !request.force) {
+    if (std::string refusal = standby_.PromotionRefusal(); !refusal.empty()) return refusal;
+  }
+  const config::ReplicaOf wanted{.host = request.host, .port = request.port};
+  if (request.force && ParseUpstream(TextOfUpstream(wanted)) != wanted) {
+    return "-ERR Invalid master address";
+  }
+  const auto set_force = [&](UpstreamRecord& record) {
+    const bool is_named = !wanted.host.empty();
+    if (is_named && (request.force || record.server == wanted))
+      record.Retarget(wanted, request.force);
+  };
+  upstream_.Update(set_force).IgnoreError();  // logged
+  if (failover_.active()) return "-ERR REPLICAOF not allowed while failing over.";
+  return ChangeRole(request.host, request.port, request.who);
+}
+
+std::string Replication::StandbyId() {
+  return keeper_ != nullptr ? keeper_->ShardName() : upstream_.record().own_id;
+}
+
 void Replication::SetRoleKeeper(RoleKeeper& keeper) {
   keeper_ = &keeper;
-  link_.SetUpstreamListener([&keeper](std::string_view text) { return keeper.Learn(text); });
+  link_.SetUpstreamListener([this](std::string_view text) {  // U1 of net/cluster/upstream.h
+    const std::optional<UpstreamRecord> told = UpstreamRecord::Parse(text);
+    return told && upstream_.Update([&told](UpstreamRecord& record) { record = *told; }).ok();
+  });
 }
 
 std::string Replication::FollowOutside(const std::string& host, int64_t port,
@@ -272,7 +366,12 @@ void Replication::BecomeReplica(const std::string& host, int64_t port, bool fail
 
   role_.SaveDataAge(Now());
   if (!was_primary) link_.Stop();
+  standby_.OnNewPrimary({.host = host, .port = port});
   role_.Follow(host, port);
+  if (FollowsMember()) {
+    feeds_.DropStandbys();
+    feeds_.standbys().ForgetAll();
+  }
   RefreshGates();  // writes that ran before are in the stream when it returns
   while (setting_gates_) role_turn_.Wait(Instant::Never());
   if (was_primary) {
@@ -291,6 +390,7 @@ void Replication::BecomePrimary() {
                 "Promoted to primary without all data of the old primary: " + link_.status().error);
   }
   link_.Stop();
+  standby_.OnNewPrimary({});
   node_.replication_host().AbandonDroppedData();
   role_.Promote(Now());
   sync_.OnPromoted();
@@ -306,6 +406,8 @@ void Replication::BecomePrimary() {
 
 void Replication::OnHistoryChanged() {
   last_copy_.BeforeHistoryChanges();
+  standby_.BeforeHistoryChanges();
+  feeds_.standbys().DropSamples();
   feeds_.DropAll();
 }
 
@@ -319,7 +421,9 @@ void Replication::OnLinkUp(bool up) {
 
 std::string Replication::Failover(const FailoverRequest& request) {
   std::string reply;
-  OnFiberAtZero(node_.env().executor(), [&] { reply = BeginFailover(request); });
+  OnFiberAtZero(node_.env().executor(), [&] {
+    reply = keeper_ != nullptr ? keeper_->HandOver(request) : BeginFailover(request);
+  });
   return reply;
 }
 
@@ -423,9 +527,10 @@ void Replication::EverySecond(Instant now) {
   link_.Tick();
   feeds_.SendKeepAlives();
   const bool pinging = role_.is_primary() && stream_.active() && !IsHeld(state()) &&
-                       !finishing_since_ && !failover_.active() && !stream_.replicas().empty();
+                       !finishing_since_ && !failover_.active() && feeds_.HasFeeds();
   if (pinging && seconds_ % options.repl_ping_replica_period == 0) stream_.AppendPing();
   const Duration ttl = Duration::Seconds(options.repl_backlog_ttl);
+  feeds_.standbys().Sample(stream_.offset(), ttl, now);
   // A backlog that was restored from a snapshot has been without replicas only since the start.
   if (std::cmp_less_equal(seconds_, options.repl_backlog_ttl)) return;
   if (!role_.is_primary() || sync_.enabled() || !stream_.BacklogExpired(ttl, now)) return;
@@ -438,7 +543,7 @@ void Replication::EverySecond(Instant now) {
 }
 
 void Replication::RequestAcks() {
-  if (!role_.is_primary() || !stream_.active() || stream_.replicas().empty()) return;
+  if (!role_.is_primary() || !stream_.active() || !feeds_.HasFeeds()) return;
   if (acks_requested_at_ == stream_.offset()) return;
   stream_.AppendGetAck();
   acks_requested_at_ = stream_.offset();
@@ -526,7 +631,11 @@ ReplicationView Replication::ViewHere() {
   view.following = !role_.is_primary();
   view.primary_host = role_.primary_host();
   view.primary_port = role_.primary_port();
-  if (keeper_ != nullptr) view.upstream = keeper_->UpstreamText();
+  if (keeper_ != nullptr) {
+    view.upstream = TextOfUpstream(upstream_.record().server);
+    view.standby_record = upstream_.record().StandbyText();
+    view.has_lease = state().routes.is_primary && now < state().fence.until && !FollowsMember();
+  }
   view.terms =
       fmt::format("{} {} {}", stream_.lineage().id(), stream_.offset(), stream_.terms().text());
   view.link_state = link_.status().RoleName();
@@ -545,6 +654,7 @@ ReplicationView Replication::ViewHere() {
                              // Who chooses the next primary by INFO must pass over this node.
                              is_whole && !finishing_since_ ? options.replica_priority : 0,
                              options.replica_read_only ? 1 : 0, options.replica_announced ? 1 : 0);
+    view.info += standby_.InfoLines();
   }
   view.info += fmt::format("connected_slaves:{}\r\n", stream_.replicas().size());
   if (options.min_replicas_to_write > 0 && options.min_replicas_max_lag > 0) {
@@ -552,6 +662,7 @@ ReplicationView Replication::ViewHere() {
                              stream_.replicas().CountGood(options.min_replicas_max_lag, now));
   }
   view.info += stream_.replicas().InfoLines(now);
+  view.info += feeds_.standbys().InfoLines(stream_.offset(), now);
   view.info += fmt::format("replicas_waiting_psync:{}\r\nmaster_failover_state:{}\r\n",
                            feeds_.waiting_for_main_channel(), failover_.StateName());
   view.info += fmt::format("repl_spool_bytes:{}\r\nrepl_spool_written_bytes:{}\r\n",

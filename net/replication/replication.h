@@ -24,7 +24,9 @@
 #include "net/replication/replica_link.h"
 #include "net/replication/replica_orders.h"
 #include "net/replication/role_state.h"
+#include "net/replication/standby.h"
 #include "net/replication/sync_replication.h"
+#include "net/replication/upstream_store.h"
 
 namespace norn::net {
 
@@ -37,12 +39,11 @@ inline constexpr std::string_view kDataDropped =
 class RoleKeeper {
  public:
   virtual ~RoleKeeper() = default;
-  // REPLICAOF; an empty host: NO ONE. Returns the reply's line. Executor 0; parks.
-  virtual std::string Order(const std::string& host, int64_t port, std::string_view who) = 0;
-  // "host port"; empty: none.
-  virtual std::string UpstreamText() const = 0;
-  // ReplicaLink::SetUpstreamListener
-  virtual bool Learn(std::string_view text) = 0;
+  // REPLICAOF and FAILOVER. Both return the reply's line. Executor 0; both park.
+  virtual std::string Order(const ReplicaOfRequest& request) = 0;
+  virtual std::string HandOver(const FailoverRequest& request) = 0;
+  // Returns the id of this node's shard; empty before the node has joined the bus.
+  virtual std::string ShardName() = 0;
 };
 
 class Replication : public ReplicationControl, private LinkOwner {
@@ -57,6 +58,9 @@ class Replication : public ReplicationControl, private LinkOwner {
   PrimaryStream& stream() { return stream_; }
   SyncReplication& sync() { return sync_; }
   const ReplicaLink& link() const { return link_; }
+  UpstreamStore& upstream() { return upstream_; }
+  Standby& standby() { return standby_; }
+  const StandbyTable& standbys() { return feeds_.standbys(); }
   // The own append log was synced further (ReplicationHost::LogSyncedOffset).
   void OnLogSynced();
   // Option repl-backlog-size changed.
@@ -75,8 +79,8 @@ class Replication : public ReplicationControl, private LinkOwner {
   void Leave(ClientId id);
   void OnAlive(ClientId id) { feeds_.OnAlive(id); }
   void OnAck(ClientId id, const Ack& ack);
-  // PSYNC ... FAILOVER: becomes a primary when `id` is the own history. The refusal, or nothing. Parks.
-  std::string TakeOver(const std::string& id);
+  // PSYNC ... FAILOVER: becomes a primary when the request names the own history. The refusal, or nothing. Parks.
+  std::string TakeOver(const SyncRequest& request, const ReplicaFacts& facts);
 
   // ---- for the cluster, which decides about roles; on executor 0 ----
   // RoleState::SetHooks is how the cluster gives its ClusterHooks.
@@ -88,6 +92,10 @@ class Replication : public ReplicationControl, private LinkOwner {
   void ExpectPrimary(PeerDirectory& peers, std::string id) { link_.Expect(peers, std::move(id)); }
   uint64_t streams_followed() const { return link_.streams(); }
   void DisconnectReplicas() { feeds_.DropAll(); }
+  // The same, but standbys stay connected.
+  void DisconnectMembers() { feeds_.DropReplicas(); }
+  // Has replicas and standbys acknowledge the present end of the stream at once.
+  void RequestAcks();
   void RetryLinkSoon() { link_.RetrySoon(); }
   void BecomePrimaryOfShard() { ChangeRole("", 0, kCluster); }
   // Once, before Start. `keeper` outlives this.
@@ -121,7 +129,7 @@ class Replication : public ReplicationControl, private LinkOwner {
   ReplicationView View() override;
   ReplicationStats Stats() override;
   void ResetStats() override;
-  std::string ReplicaOf(const std::string& host, int64_t port, std::string_view who) override;
+  std::string ReplicaOf(const ReplicaOfRequest& request) override;
   std::string Failover(const FailoverRequest& request) override;
   bool DropPrimaryLink() override;
   bool KnowsCopyClient(ClientId id) override;
@@ -139,12 +147,23 @@ class Replication : public ReplicationControl, private LinkOwner {
   void OnFullSync(const LoadedSnapshot& snapshot) override { role_.hooks().OnFullSync(snapshot); }
   void OnResumed(bool new_id) override { role_.hooks().OnResumed(new_id); }
   void OnFailoverAnswer(std::string_view refusal) override;
+  std::string StandbyId() override;
+  void OnSourceWrites(std::string_view shard) override { feeds_.standbys().Forget(shard); }
 
+  void StartWithoutCluster();
+  bool FollowsMember() const { return !role_.is_primary() && !link_.expected_id().empty(); }
+  // Returns why this node does not take over; empty if it does.
+  std::string_view TakeoverRefusal(const SyncRequest& request, const ReplicaFacts& facts);
+  // Counts the linked members that have acknowledged the stream up to `offset`.
+  size_t CountMembers(StreamOffset offset);
+  // Parks until so many have, for `patience` at most.
+  void AwaitMembers(size_t count, StreamOffset offset, Duration patience);
+  // REPLICAOF without a cluster. Parks.
+  std::string OrderWithoutCluster(const ReplicaOfRequest& request);
   void RunCron();
   void Tick(Instant now);
   void EverySecond(Instant now);
   void WakeFeedsSoon();
-  void RequestAcks();
   void UpdateThrottle(Instant now);
   void RefreshGates();
   std::string RedirectTarget();
@@ -165,9 +184,11 @@ class Replication : public ReplicationControl, private LinkOwner {
   FeedDirectory feeds_;
   AckWaits waits_;
   SyncReplication sync_;
+  UpstreamStore upstream_{node_};
   ReplicaLink link_;
   RoleState role_{stream_, link_.status()};
   LastCopyGuard last_copy_{node_, stream_};
+  Standby standby_;
   ThrottlePolicy throttle_{node_.executor_count()};
   Instant next_throttle_notice_ = Instant::Past();
   config::ReplicaOf first_primary_;

@@ -56,7 +56,7 @@ void RoleState::OnLinkUp(bool up, Instant now) {
 std::string_view RoleState::SyncRefusal(const SyncRequest& request,
                                         const ReplicaFacts& facts) const {
   if (leaving_) return "-NOMASTERLINK Can't SYNC while shutting down\r\n";
-  if (!is_primary() && !link_up_)
+  if (!is_primary() && !link_up_ && !hooks_->ServesWithoutLink())
     return "-NOMASTERLINK Can't SYNC while not connected with my master\r\n";
   if (is_primary() && !hooks_->LeadsShard())
     return "-NOMASTERLINK Can't SYNC while leading no shard\r\n";

@@ -195,6 +195,7 @@ void SyncReplication::SetRule(const cluster::CommitRule& rule, CommitGate::Mode 
   Advance();
   if (mode == gate_.mode()) return;
   gate_.SetMode(mode);
+  on_commit_();
   committed_.WakeAll();
 }
 
@@ -258,6 +259,12 @@ void SyncReplication::Advance() {
   if (!gate_.Commit(rule_.CommitPoint(own, acks_))) return;
   committed_.WakeAll();
   AnswerGetCommits();
+  on_commit_();
+}
+
+StreamOffset SyncReplication::SafeEnd() const {
+  const bool promises = enabled_ && gate_.mode() != CommitGate::Mode::kPasses;
+  return promises ? gate_.committed() : stream_.offset();
 }
 
 void SyncReplication::RunOwnSyncs() {

@@ -27,6 +27,7 @@
 #include <optional>
 #include <span>
 #include <string>
+#include <utility>
 #include <vector>
 
 namespace norn::net {
@@ -77,6 +78,10 @@ class SyncReplication : private JournalListener {
 
   // ---- as a primary ----
 
+  // Returns up to where no failover takes the stream back: the commit point, or the stream's end where nothing is promised.
+  StreamOffset SafeEnd() const;
+  // `listener` is called when SafeEnd may have moved other than by a write. It must not park.
+  void SetCommitListener(std::function<void()> listener) { on_commit_ = std::move(listener); }
   void OnAck(ClientId id, const Ack& ack);
   void OnLeave(ClientId id);
   // Tells whether commits wait for the replica on this connection.
@@ -158,6 +163,7 @@ class SyncReplication : private JournalListener {
   uint64_t divergences_ = 0;  // of the stream, that are accounted for
   cluster::NodeId self_;
   std::function<void()> on_news_;
+  std::function<void()> on_commit_ = [] {};
   std::function<std::string()> info_source_;
   cluster::CommitRule rule_;
   std::vector<Feed> feeds_;

@@ -364,6 +364,13 @@ inline constexpr std::array<PlantStory, kPlants.size()> kPlantStories = {{
     {"cap-evicts-others", "scenarios/production/key_groups.toml", "options_hold"},
     {"cap-is-late", "scenarios/production/key_groups.toml", "options_hold"},
     {"group-reads-table", "scenarios/production/key_groups.toml", "options_hold"},
+    {"standby-uncommitted", "scenarios/standby/shard.toml", "replies_true"},
+    {"standby-no-relink", "scenarios/standby/switchover.toml", "replies_true"},
+    {"standby-late-abort", "scenarios/standby/switchover.toml", "replies_true"},
+    {"standby-forgets-source", "scenarios/standby/shard.toml", "replies_true"},
+    {"standby-early-sample", "scenarios/standby/promotion.toml", "replies_true"},
+    {"standby-shares-snapshot", "scenarios/standby/shard.toml", "replies_true"},
+    {"standby-old-primary", "scenarios/standby/shard.toml", "copies_equal"},
 }};
 // clang-format on
 

@@ -43,7 +43,7 @@ std::string_view PauseReason(uint8_t write_holds) {
     return (write_holds & static_cast<uint8_t>(hold)) != 0;
   };
   if (holds(WriteHold::kShutdown)) return "shutdown_in_progress";
-  if (holds(WriteHold::kFailover)) return "failover_in_progress";
+  if (holds(WriteHold::kFailover) || holds(WriteHold::kSwitchover)) return "failover_in_progress";
   const bool backs_up = holds(WriteHold::kBackup) || holds(WriteHold::kArchive);
   return backs_up ? "backup_in_progress" : "client_pause";
 }

@@ -1,6 +1,7 @@
 // REPLICAOF, ROLE and FAILOVER; and what replicas say: REPLCONF, PSYNC, SYNC. The latter only note what was
 // said: the connection turns into a feed when its commands have run.
 
+#include <algorithm>
 #include <optional>
 #include <string>
 #include <vector>
@@ -15,8 +16,11 @@
 #include "engine/command/table.h"
 #include "engine/config/config.h"
 #include "engine/families/connection/client_filter.h"
+#include "engine/families/reach.h"
 #include "engine/families/server/server_handlers.h"
+#include "engine/session/peer_link.h"
 
+#include <absl/strings/ascii.h>
 #include <fmt/format.h>
 
 namespace norn::handlers {
@@ -58,6 +62,21 @@ std::optional<int32_t> ParseVersion(std::string_view text) {
   return version;
 }
 
+// Tells whether the session's user may run that command.
+bool MayRun(CommandContext& c, std::string_view full_name, std::span<const std::string_view> args) {
+  const CommandLineOf line{*FindByFullName(full_name), args, c.session.db.value,
+                           static_cast<uint32_t>(c.options.databases)};
+  return c.session.unrestricted || CheckAccess(*c.session.user, line).allowed();
+}
+
+// A relay has the rights of a node, so the endpoint checks who may promote a standby. Returns false after an error reply.
+bool MayPromoteStandby(CommandContext& c) {
+  constexpr std::string_view kFailover[] = {"failover"};
+  if (MayRun(c, "failover", kFailover)) return true;
+  c.reply.Error("NOPERM A switchover needs the right to run FAILOVER");
+  return false;
+}
+
 // ---- REPLCONF ----
 
 void SetCapability(CommandContext& c, std::string_view name, ReplicaFacts& facts) {
@@ -65,7 +84,7 @@ void SetCapability(CommandContext& c, std::string_view name, ReplicaFacts& facts
   if (WordIs(name, "psync2")) facts.capa_psync2 = true;
   if (WordIs(name, kRedisSpansCapability)) facts.capa_redis_spans = true;
   const bool dual = c.node.config().options.dual_channel_replication_enabled &&
-                    c.node.config().options.repl_diskless_sync;
+                    c.node.config().options.repl_diskless_sync && !ServesEndpoint(c.session);
   if (WordIs(name, "dual-channel") && dual) facts.capa_dual_channel = true;
 }
 
@@ -117,6 +136,41 @@ bool SetContent(CommandContext& c, std::string_view value, ReplicaFacts& facts) 
   return true;
 }
 
+bool SetStandby(CommandContext& c, std::string_view id, ReplicaFacts& facts) {
+  constexpr size_t kIdBytesMax = 64;
+  if (!ServesEndpoint(c.session) && PeerOf(c.session) == nullptr) {
+    c.reply.Error("ERR A standby replicates through endpoint-port");
+    return false;
+  }
+  const auto is_plain = [](char one) {
+    return absl::ascii_isalnum(one) || one == '.' || one == ':';
+  };
+  if (id.empty() || id.size() > kIdBytesMax || !std::ranges::all_of(id, is_plain)) {
+    c.reply.Error("ERR Invalid standby id");
+    return false;
+  }
+  facts.standby = id;
+  return true;
+}
+
+// net/cluster/upstream.h
+void AnswerUpstream(CommandContext& c) {
+  ReplicaFacts& facts = SideOf(c.session).facts;
+  facts.asked_upstream = true;
+  if (c.word(2) != "?") facts.member = c.word(2);
+  const ReplicationView view = c.node.replication().View();
+  if (facts.member.empty() || view.standby_record.empty()) return c.reply.Simple(view.upstream);
+  c.reply.Simple(fmt::format("{} {}", view.upstream, view.standby_record));
+}
+
+// A standby takes the reply for a bound of all acknowledged writes, so a primary that may have been replaced gives none.
+void AnswerTerms(CommandContext& c) {
+  const ReplicationView view = c.node.replication().View();
+  if (!ServesEndpoint(c.session)) return c.reply.Simple(view.terms);
+  if (!view.has_lease) return c.reply.Error("NOMASTERLINK The shard's primary has no lease");
+  c.reply.Simple(fmt::format("{} {}", view.terms, view.following ? kShardFollows : kShardWrites));
+}
+
 // One option and its value at `at`. False: an error was replied, or nothing may be.
 bool SetReplicaOption(CommandContext& c, size_t at, ReplicaFacts& facts) {
   const std::string_view name = c.word(at);
@@ -132,6 +186,11 @@ bool SetReplicaOption(CommandContext& c, size_t at, ReplicaFacts& facts) {
     return true;
   }
   if (WordIs(name, "version")) return SetVersion(c, value, facts);
+  if (WordIs(name, "standby")) return SetStandby(c, value, facts);
+  if (ServesEndpoint(c.session) && Lower(name).contains("rdb-")) {
+    c.reply.Error(fmt::format("ERR REPLCONF {} is not available at an endpoint", UpToNul(name)));
+    return false;
+  }
   if (WordIs(name, "rdb-only")) return SetSwitch(c, at + 1, facts.snapshot_only);
   if (WordIs(name, "rdb-filter-only")) return SetContent(c, value, facts);
   if (WordIs(name, "rdb-channel")) return SetSwitch(c, at + 1, facts.rdb_channel);
@@ -176,6 +235,10 @@ std::optional<FailoverRequest> ParseFailover(CommandContext& c) {
 }  // namespace
 
 void ReplicaOf(CommandContext& c) {
+  const bool force = c.count() == 4 && WordIs(c.word(3), "force");
+  if (c.count() > 3 && !force) {
+    return c.reply.Error("ERR wrong number of arguments for 'replicaof' command");
+  }
   if (HasSlotRules(c.options)) {
     return c.reply.Error("ERR REPLICAOF not allowed in cluster mode.");
   }
@@ -192,7 +255,8 @@ void ReplicaOf(CommandContext& c) {
   const std::string who =
       fmt::format("id={} addr={} name={}", c.session.id.value, c.session.peer_address,
                   ForLog(c.session.name, c.node.config().options));
-  ReplyLine(c, c.node.replication().ReplicaOf(host, port, who));
+  ReplyLine(
+      c, c.node.replication().ReplicaOf({.host = host, .port = port, .force = force, .who = who}));
 }
 
 void Role(CommandContext& c) {
@@ -224,7 +288,7 @@ void Role(CommandContext& c) {
 }
 
 void Failover(CommandContext& c) {
-  if (c.options.cluster_enabled) {
+  if (HasSlotRules(c.options)) {
     return c.reply.Error("ERR FAILOVER not allowed in cluster mode.");
   }
   FailoverRequest request;
@@ -240,9 +304,7 @@ void Failover(CommandContext& c) {
 
 static bool MayListUsers(CommandContext& c) {
   constexpr std::string_view kAclList[] = {"acl", "list"};
-  const CommandLineOf line{*FindByFullName("acl|list"), kAclList, c.session.db.value,
-                           static_cast<uint32_t>(c.options.databases)};
-  return c.session.unrestricted || CheckAccess(*c.session.user, line).allowed();
+  return MayRun(c, "acl|list", kAclList);
 }
 
 void Snapshot(CommandContext& c) {
@@ -260,20 +322,24 @@ void Snapshot(CommandContext& c) {
 
 void ReplConf(CommandContext& c) {
   if (c.count() % 2 == 0) return c.reply.Error(kSyntaxError);
+  const auto asks = [&c](std::string_view name) {
+    return c.count() == 3 && WordIs(c.word(1), name);
+  };
+  const bool at_endpoint = ServesEndpoint(c.session);
+  if (asks("terms")) return AnswerTerms(c);
+  if (asks("upstream") && !at_endpoint) return AnswerUpstream(c);
+  if (asks("switchover") && at_endpoint) {
+    if (MayPromoteStandby(c)) c.reply.Ok();
+    return;
+  }
   ReplicaFacts& facts = SideOf(c.session).facts;
-  if (c.count() == 3 && WordIs(c.word(1), "upstream")) {  // net/cluster/upstream.h
-    facts.asked_upstream = true;
-    return c.reply.Simple(c.node.replication().View().upstream);
-  }
-  if (c.count() == 3 && WordIs(c.word(1), "terms")) {
-    return c.reply.Simple(c.node.replication().View().terms);
-  }
   const bool knew_spans = facts.capa_redis_spans;
   for (size_t at = 1; at < c.count(); at += 2) {
     if (!SetReplicaOption(c, at, facts)) return;
   }
   if (facts.capa_redis_spans == knew_spans) return c.reply.Ok();
-  c.reply.Simple(fmt::format("OK {}", kRedisSpansCapability));
+  c.reply.Simple(at_endpoint ? fmt::format("OK {} {}", kEndpointCapability, kRedisSpansCapability)
+                             : fmt::format("OK {}", kRedisSpansCapability));
 }
 
 void PSync(CommandContext& c) {
@@ -283,8 +349,17 @@ void PSync(CommandContext& c) {
   request.id = std::string(c.word(1));
   request.at = *offset < 1 ? -1 : *offset - 1;
   request.failover = c.count() > 3 && WordIs(c.word(3), "failover");
+  request.resume_only = c.count() > 3 && WordIs(c.word(3), "resume");
+  const bool at_endpoint = ServesEndpoint(c.session);
+  if (at_endpoint && request.failover && !MayPromoteStandby(c)) return;
   ReplicaSide& side = SideOf(c.session);
   side.facts.peer_ip = HostOf(c.session.peer_address);
+  // Valkey and norn 0.7.0 tell no id.
+  if (at_endpoint && side.facts.standby.empty()) {
+    side.facts.standby =
+        fmt::format("{}:{}", side.facts.peer_ip.substr(0, side.facts.peer_ip.find('%')),
+                    static_cast<uint16_t>(side.facts.listening_port));
+  }
   side.request = std::move(request);
 }
 

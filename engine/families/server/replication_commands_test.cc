@@ -32,6 +32,7 @@ TEST_F(ReplicationCommandsTest, RoleOfAReplica) {
 TEST_F(ReplicationCommandsTest, ReplicaOf) {
   Session({{"REPLICAOF 10.0.0.1 6379", "+OK"},
            {"SLAVEOF No One", "+OK"},
+           {"REPLICAOF h 1 now", "-ERR wrong number of arguments for 'replicaof' command"},
            {"REPLICAOF h x", "-ERR Invalid master port"},
            {"REPLICAOF h 65536", "-ERR Invalid master port"}});
   using Target = std::pair<std::string, int64_t>;

@@ -7,6 +7,7 @@
 
 #include "engine/base/check.h"
 #include "engine/families/reach.h"
+#include "net/endpoint/feed_relay.h"
 #include "net/endpoint/hub.h"
 #include "net/endpoint/whole/raw_replies.h"
 #include "net/endpoint/whole/split.h"
@@ -127,6 +128,7 @@ void WholeHook::Run(Request& request) {
     return request.Refuse(refusal);
   }
   if (IsScriptExists(request.spec())) return AnswerScriptExists(request);
+  if (PreparesRelay(request.spec(), request.args())) return request.RunHere();
   switch (ReachOf(request.spec())) {
     case Reach::kSplit:
       return request.Refuse(RefusalOfSplit(request));

@@ -2,7 +2,7 @@
 // round trip.
 
 #include "engine/base/check.h"
-#include "net/cluster/upstream.h"
+#include "net/replication/upstream_record.h"
 #include "net/services/sentinel/fake_sentinel_host.h"
 #include "net/services/sentinel/sentinel_session.h"
 #include "net/wire/resp_parser.h"
@@ -39,6 +39,9 @@ extern "C" int LLVMFuzzerTestOneInput(const uint8_t* data, size_t size) {
   const std::string_view bytes(reinterpret_cast<const char*>(data), size);
   if (const auto server = ParseUpstream(bytes); server && !server->host.empty()) {
     CHECK(ParseUpstream(server->host + " " + std::to_string(server->port)) == server);
+  }
+  if (const auto record = UpstreamRecord::Parse(bytes)) {
+    CHECK(UpstreamRecord::Parse(record->FileText()) == record);
   }
   FuzzedHost host;
   SentinelSession session(host, {}, 1);
