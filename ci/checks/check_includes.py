@@ -34,7 +34,7 @@ for _index, _rung in enumerate(LADDER):
 _TESTBED = ["spec", "checkers/history", "trace/recordings", "clients", "nodes", "trace", "checkers/standalone", "checkers/cluster", "checkers",
             "checkers/recovery", "run", "operations", "operations/steps", "workloads/models", "workloads/concurrent",
             "workloads/queries", "workloads/cluster", "workloads/sync", "workloads/large", "workloads/reference", "workloads/archive",
-            "workloads/endpoint", "workloads/server", "workloads/fleet", "workloads/transcripts", "workloads", "trace/page"]
+            "workloads/endpoint", "workloads/standby", "workloads/server", "workloads/fleet", "workloads/transcripts", "workloads", "trace/page"]
 
 # The ladder inside other folders, "" being the files that lie in them directly. "NAME/*" stands for each folder in NAME, with all that it
 # holds; those may not include each other. Tests and what they share may climb it.

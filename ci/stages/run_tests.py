@@ -185,12 +185,13 @@ def stage_units(run):
 # Seeds of each story, by its folder or name: as many as all of them together play within the stage's budget. From 100 seeds on a run
 # is of record (scenarios/README.md); ci/nightly plays that many.
 SEEDS = {"scenarios": 3, "scenarios/cluster": 2, "scenarios/durability": 5, "scenarios/replication": 5, "scenarios/upgrade": 2,
-         "scenarios/production": 10, "scenarios/sync": 6, "scenarios/search": 10, "scenarios/elastic": 1,
+         "scenarios/production": 10, "scenarios/sync": 6, "scenarios/search": 10, "scenarios/elastic": 1, "scenarios/standby": 4,
          "scenarios/cluster/tls.toml": 1, SMOKE: 20,
          **{f"scenarios/sync/sync_{name}.toml": 100 for name in ("off", "expiry", "clean_slots", "windows", "changes")}}
 LONG_SEEDS = {"scenarios": 50, "scenarios/cluster": 1000, "scenarios/durability": 2000, "scenarios/replication": 2000,
               "scenarios/upgrade": 1000, "scenarios/production": 2000, "scenarios/sync": 2000, "scenarios/search": 2000,
-              "scenarios/elastic": 200, "scenarios/elastic/capacity.toml": 5, "scenarios/production/archive_owners.toml": 300, SMOKE: 1000}
+              "scenarios/standby": 1000, "scenarios/elastic": 200,
+              "scenarios/elastic/capacity.toml": 5, "scenarios/production/archive_owners.toml": 300, SMOKE: 1000}
 # Only ci/nightly and --long play these. They find no planted mistake, and their first seeds run no line that the other stories miss.
 NIGHT_STORIES = {"scenarios/throughput.toml", "scenarios/elastic/capacity.toml", "scenarios/sync/sync_failover.toml",
                  *(f"scenarios/cluster/{name}.toml" for name in (

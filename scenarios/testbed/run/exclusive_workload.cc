@@ -58,6 +58,7 @@ class ExclusiveWorkload final : public Workload {
   void Report(RunResult& result) override {
     if (!site_) return;
     result.commands = result.operations = site_->commands();
+    result.script.protocol_steps = site_->script_counts().protocol_steps;
     if (!HasSteps(run_.scenario())) return;
     result.script = site_->script_counts();
     result.faults = site_->fault_counts();

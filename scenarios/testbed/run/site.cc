@@ -19,6 +19,7 @@
 #include "scenarios/testbed/run/site_faults.h"
 #include "scenarios/testbed/spec/check_choice.h"
 #include "scenarios/testbed/spec/steps.h"
+#include "scenarios/testbed/spec/workload_row.h"
 #include "scenarios/testbed/trace/message_tap.h"
 
 namespace norn::scenarios::workloads {
@@ -60,7 +61,7 @@ Site::Site(SiteSettings settings, Run& run, env::Env& env)
     const absl::StatusOr<ScriptStep> step = ParseStep(line);
     return step.ok() && step->at_protocol_step;
   });
-  if (!counts_steps) return;
+  if (!counts_steps && !FindExclusiveWorkload(scenario_.drill.kind)->strikes_itself) return;
   messages_ = std::make_unique<MessageTap>(nodes());
   world_.fabric().AddTap(*messages_);
 }

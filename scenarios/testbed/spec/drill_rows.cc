@@ -3,6 +3,7 @@
 #include <fmt/format.h>
 
 #include <algorithm>
+#include <array>
 #include <utility>
 #include <vector>
 
@@ -56,6 +57,13 @@ std::string MixContradiction(const Scenario& scenario) {
   return "";
 }
 
+// Tells whether the step is one of the sweep's faults.
+bool IsStrike(const std::string& line) {
+  constexpr std::array kActs = {Act::kKill, Act::kPower, Act::kWipe, Act::kPause, Act::kIsolate};
+  const absl::StatusOr<ScriptStep> step = ParseStep(line);
+  return step.ok() && step->at_protocol_step && std::ranges::contains(kActs, step->act);
+}
+
 // The script reports what these checks find under names of its own.
 constexpr auto kScriptAliases = std::to_array<std::pair<std::string_view, std::string_view>>({
     {"waited_survives", "loss_model"},  // outside a cluster
@@ -95,7 +103,10 @@ std::string DrillContradiction(const Scenario& scenario) {
   }
   if (std::string unmet = UnmetRequirement(scenario); !unmet.empty()) return unmet;
   const DrillSection& drill = scenario.drill;
-  if (row->name != "script" && (!drill.steps.empty() || !drill.watchers.empty() || drill.witness)) {
+  const bool names_strike =
+      row->strikes_itself && drill.steps.size() == 1 && IsStrike(drill.steps[0]);
+  const bool has_steps = !drill.steps.empty() && !names_strike;
+  if (row->name != "script" && (has_steps || !drill.watchers.empty() || drill.witness)) {
     return "drill: steps, watchers and witness are for the drill script";
   }
   if (drill.proxies.high > 0 && (row->name != "script" || !scenario.cluster.enabled())) {

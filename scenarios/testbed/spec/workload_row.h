@@ -33,6 +33,7 @@ inline constexpr Needs kFixedNodes = 1U << 6;  // no controller adds or removes 
 inline constexpr Needs kOwnEngine = 1U << 7;
 inline constexpr Needs kKeyMove = 1U << 8;     // a step moves a slot key by key
 inline constexpr Needs kLowLatency = 1U << 9;  // below a millisecond
+inline constexpr Needs kSingleShard = 1U << 10;
 }  // namespace needs
 
 struct WorkloadRow {
@@ -58,6 +59,8 @@ struct WorkloadRow {
   bool varies_links = false;
   // It tolerates no drawn cut, but its own cuts are about TCP's backoff.
   bool needs_backoff = false;
+  // It strikes its own operation at a protocol step. One line of `drill.steps` may name that step and the fault.
+  bool strikes_itself = false;
 
   // How often `explore` draws it among the rows of its form; 0: never.
   int weight = 0;

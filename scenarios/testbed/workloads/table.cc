@@ -24,14 +24,15 @@ ExclusiveFunction LongReads, BigValues, BigSlots, FirstAndLastSlots, Contention,
     SyncMinimum, SyncOldNodes, SyncForced, SyncVoters, SyncExpiry, SyncCleanSlots, SyncOff,
     SearchCluster, SearchDefinitions, SearchFailover, SearchGraph, SearchQueries, SearchLongQueries,
     SeriesCluster, SeriesQueries, ArchiveOwners, RequestSessions, LeaseSessions, Script, Batches,
-    MovingListeners;
+    MovingListeners, StandbyShard, Switchovers, Promotion, Rejoin;
 
 using ConcurrentFunction = void(Stage&);
 ConcurrentFunction RunKeyspaceClient, CheckKeyspace, WatchCommits, WatchDocuments, WatchJobs,
     WatchStatus, WatchBackups, CheckFinalBackup, WatchPrometheus, WatchEndpoints, WatchPipelines,
     WatchCaches, WatchRights, WatchScans, WatchSessions, WatchChannels, WatchSentinels,
     WatchReplies, WatchSharedConfig, WatchRestore, CheckInitialData, WatchMovingSlots, WatchArchive,
-    CheckFinalArchive, RunBigValuesClient, RunContentionClients, FloodGroups, CheckGroupsSettle;
+    CheckFinalArchive, RunBigValuesClient, RunContentionClients, FloodGroups, CheckGroupsSettle,
+    WatchStandby;
 
 namespace {
 
@@ -220,6 +221,14 @@ constexpr auto kWorkloads = std::to_array<WorkloadRow>({
      .settings = "drill.rounds=3 drill.users_percent=50 node.threads=1..2 cluster-allow-replica-migration=no appendonly=yes|no metrics-port=9121 metrics-bind=* network.latency=10us..30us network.jitter=0s..20us"},
     {.name = "series_queries", .exclusive = SeriesQueries, .needs = kStandalone, .replicas_min = 1, .tolerates = kNoFaults, .examines = "replies_true copies_equal", .weight = 1,
      .settings = "drill.rounds=120 drill.users_percent=30 node.threads=1..3 appendonly=yes|no aof-use-rdb-preamble=yes|no metrics-port=9121 metrics-bind=*"},
+    {.name = "standby_shard", .exclusive = StandbyShard, .needs = kStandalone | kOwnEngine | kPlaintext, .replicas_min = 5, .tolerates = kNoFaults, .examines = "replies_true copies_equal", .weight = 2,
+     .settings = "drill.rounds=4 node.replicas=5 node.threads=1..2 appendonly=yes|yes|no appendfsync=always|everysec network.latency=100us..2ms drill.knobs=copy-spool-bytes~16384"},
+    {.name = "switchover", .exclusive = Switchovers, .needs = kStandalone | kOwnEngine | kPlaintext, .replicas_min = 5, .tolerates = kNoFaults, .examines = "replies_true copies_equal", .strikes_itself = true, .weight = 4,
+     .settings = "drill.rounds=3 node.replicas=5 node.threads=1..2 appendonly=yes|yes|no appendfsync=always|everysec network.latency=100us..2ms"},
+    {.name = "promotion", .exclusive = Promotion, .needs = kStandalone | kOwnEngine | kPlaintext, .replicas_min = 5, .tolerates = kNoFaults, .examines = "replies_true copies_equal", .strikes_itself = true, .weight = 1,
+     .settings = "drill.rounds=1 node.replicas=5 node.threads=1..2 appendonly=yes|yes|no appendfsync=always|everysec network.latency=100us..2ms"},
+    {.name = "rejoin", .exclusive = Rejoin, .needs = kStandalone | kOwnEngine | kPlaintext, .replicas_min = 5, .tolerates = kNoFaults, .examines = "replies_true copies_equal", .strikes_itself = true, .weight = 1,
+     .settings = "drill.rounds=1 node.replicas=5 node.threads=1..2 appendonly=yes|yes|no appendfsync=always|everysec network.latency=100us..2ms"},
     {.name = "request_transcripts", .exclusive = RequestSessions, .needs = kStandalone, .tolerates = kNoFaults, .examines = "replies_true"},
     {.name = "lease_transcripts", .exclusive = LeaseSessions, .needs = kCluster, .shards_min = 1, .replicas_min = 2, .tolerates = kNoFaults, .examines = "replies_true"},
     {.name = "script", .exclusive = Script, .shards_min = 1},
@@ -237,6 +246,7 @@ constexpr auto kWorkloads = std::to_array<WorkloadRow>({
     {.name = "rights", .concurrent = WatchRights, .needs = kEndpoints | kPlaintext | kFixedNodes, .weight = 2},
     {.name = "sessions", .concurrent = WatchSessions, .needs = kEndpoints | kPlaintext, .weight = 4},
     {.name = "sentinels", .concurrent = WatchSentinels, .needs = kSentinel, .weight = 40},
+    {.name = "standby", .concurrent = WatchStandby, .needs = kSingleShard | kEndpoints | kPlaintext | kOwnEngine | kFixedNodes, .weight = 8},
     {.name = "replies", .concurrent = WatchReplies, .needs = kEndpoints | kPlaintext, .weight = 6, .settings = "cluster-databases=8"},
     {.name = "shared", .concurrent = WatchSharedConfig, .needs = kEndpoints | kPlaintext, .weight = 4},
     {.name = "restore", .concurrent = WatchRestore, .needs = kLowLatency | kCluster | kFixedNodes | kPlaintext, .weight = 1},

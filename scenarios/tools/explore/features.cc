@@ -352,7 +352,7 @@ Feature FeatureOfWatcher(const WorkloadRow& row) {
                   .percent = (is_dependent ? 25 : 12) * std::clamp(row.weight, 4, 8),
                   .settings = row.settings,
                   .is_watcher = true};
-  if ((row.needs & needs::kSentinel) != 0) {
+  if ((row.needs & (needs::kSentinel | needs::kSingleShard)) != 0) {
     feature.never_with = fault_group::kSlotMove;
     feature.why_never = kOneShardMovesNothing;
   }

@@ -24,7 +24,6 @@ inline constexpr Needs kMoreFaults = 1U << 19;   // it takes any further steps
 inline constexpr Needs kAnyValues = 1U << 20;  // no check depends on the memory that values take
 inline constexpr Needs kReplicas = 1U << 21;
 inline constexpr Needs kShards = 1U << 22;  // at least two
-inline constexpr Needs kSingleShard = 1U << 23;
 inline constexpr Needs kThreads = 1U << 24;
 inline constexpr Needs kLog = 1U << 25;
 inline constexpr Needs kReleases = 1U << 26;

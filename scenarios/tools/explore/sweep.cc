@@ -12,6 +12,7 @@
 
 #include "engine/base/prng.h"
 #include "scenarios/testbed/nodes/server.h"
+#include "scenarios/testbed/spec/check_choice.h"
 #include "scenarios/testbed/spec/drill_rows.h"
 #include "scenarios/testbed/spec/steps.h"
 #include "scenarios/tools/explore/duration_draw.h"
@@ -59,6 +60,9 @@ constexpr auto kSweepOperations = std::to_array<SweepOperation>({
     {"shared-config", "users, options, libraries and scripts change at endpoints", 2, 1, kSharedConfig, 300, 800},
     {"user", "ACL SETUSER at an endpoint", 2, 1, kEndpoints, 400, 700, {"0s user 1", "400ms user 0"}},
     {"secret", "cluster-secret changes in two rounds", 2, 1, kSecret, 400, 1200, {"400ms rekey 0 80ms"}},
+    {"switchover", "FAILOVER TO a standby", 2, 2, kRegions},
+    {"promotion", "REPLICAOF NO ONE FORCE at a standby whose source is lost", 2, 2, kRegions},
+    {"rejoin", "REPLICAOF ... FORCE at the former source", 2, 2, kRegions},
 });
 
 // Any two of the three choices meet in every way.
@@ -89,7 +93,7 @@ void AddSweepOption(Scenario& scenario, std::string name, std::string value) {
   SetOption(std::move(name), std::move(value), &scenario.node.options);
 }
 
-void ApplyVariant(const SweepVariant& variant, bool has_endpoints, Scenario& scenario) {
+void ApplyPersistence(const SweepVariant& variant, Scenario& scenario) {
   const bool has_log = variant.persistence >= Persistence::kLog;
   // A save point that is not reached leaves only the snapshots that the operation itself must write.
   const std::string save_point = variant.sync ? "1 1" : "3600 1";
@@ -99,6 +103,10 @@ void ApplyVariant(const SweepVariant& variant, bool has_endpoints, Scenario& sce
   if (variant.persistence == Persistence::kSyncedLog) {
     AddSweepOption(scenario, "appendfsync", "always");
   }
+}
+
+void ApplyVariant(const SweepVariant& variant, bool has_endpoints, Scenario& scenario) {
+  ApplyPersistence(variant, scenario);
   if (variant.sync) AddSweepOption(scenario, "target-sync-replicas", "1");
   if (variant.endpoints || has_endpoints) AddSweepOption(scenario, "endpoint-port", "6380");
   if (!variant.endpoints) return;
@@ -146,6 +154,7 @@ void ApplySetup(const SweepOperation& operation, Scenario& scenario) {
       return AddSweepOption(scenario, "cluster-blacklist-ttl", "3");
     case kPlain:
     case kEndpoints:
+    case kRegions:
       return;
   }
 }
@@ -167,6 +176,27 @@ std::string StepOfFault(const SweepFault& fault, const SweepRun& run) {
   if (outlasts_failover && run.operation->setup >= kController)
     return fmt::format("{} 0 3s", fault.name);
   return std::string(fault.step);
+}
+
+// A further step would change the whole run. So the run without faults has one too, which waits for more steps than there are.
+void AddFaultStep(const SweepRun& run, Scenario& scenario) {
+  scenario.drill.steps.push_back(fmt::format(
+      "{}ms#{} {}", run.operation->from_ms, run.fault != nullptr ? run.step : kStepNumberMax,
+      StepOfFault(run.fault != nullptr ? *run.fault : kSweepFaults[0], run)));
+}
+
+// The nodes begin outside a cluster, and always run this release.
+void ApplyRegions(const SweepRun& run, Scenario& scenario) {
+  const int64_t others = run.operation->shards * (1 + run.operation->replicas) - 1;
+  scenario.node.replicas = {others, others};
+  scenario.drill.kind = run.operation->name;
+  scenario.drill.rounds = 1;
+  ApplyPersistence(*run.variant, scenario);
+  if (!run.variant->sync) AddSweepOption(scenario, "target-sync-replicas", "0");
+  AddFaultStep(run, scenario);
+  for (const CheckRow& check : kChecks) {
+    if (check.AppliesTo(ScopeOf(scenario))) scenario.checks.emplace_back(check.name);
+  }
 }
 
 // Returns a protocol step without its node, ids, offsets and times.
@@ -243,16 +273,20 @@ Scenario SweepRun::ToScenario(std::string_view release) const {
   if (fault != nullptr) scenario.name += fmt::format("_{}_{}", fault->name, step);
   scenario.description = std::string(operation->summary);
   scenario.seed = static_cast<int64_t>(seed);
-  scenario.duration_ns = Duration::Millis(operation->until_ms).ns;
   scenario.judges_all = true;
+  // A fault then strikes before any node has received the message of its step.
+  scenario.network.latency_ns = {Duration::Millis(1).ns, Duration::Millis(1).ns};
+  scenario.drill.events_max = kExploredEventsMax;
+  if (operation->setup == kRegions) {
+    ApplyRegions(*this, scenario);
+    return scenario;
+  }
+  scenario.duration_ns = Duration::Millis(operation->until_ms).ns;
   scenario.cluster.shards = {operation->shards, operation->shards};
   scenario.cluster.replicas = {operation->replicas, operation->replicas};
   scenario.cluster.node_timeout_ns = {kSweepNodeTimeout.ns, kSweepNodeTimeout.ns};
-  // A fault then strikes before any node has received the message of its step.
-  scenario.network.latency_ns = {Duration::Millis(1).ns, Duration::Millis(1).ns};
   scenario.clients.count = {2, 2};  // a writer and a reader
   scenario.drill.kind = "script";
-  scenario.drill.events_max = kExploredEventsMax;
   scenario.drill.watchers = {"initial"};
   AddSweepOption(scenario, "repl-diskless-sync-delay", "0");
   if (!release.empty()) AddSweepOption(scenario, std::string(kReleaseOption), std::string(release));
@@ -269,10 +303,7 @@ Scenario SweepRun::ToScenario(std::string_view release) const {
   if (!variant->endpoints) scenario.drill.watchers.emplace_back(DrawWorkload(prng, fits)->name);
   for (const WorkloadRow* const row : WorkloadsOf(scenario))
     ApplySettings(row->settings, prng, &scenario);
-  // A further step would change the whole run. So the run without faults has one too, which waits for more steps than there are.
-  scenario.drill.steps.push_back(
-      fmt::format("{}ms#{} {}", operation->from_ms, fault != nullptr ? step : kStepNumberMax,
-                  StepOfFault(fault != nullptr ? *fault : kSweepFaults[0], *this)));
+  AddFaultStep(*this, scenario);
   for (const std::string_view line : operation->steps) {
     if (!line.empty()) scenario.drill.steps.emplace_back(line);
   }

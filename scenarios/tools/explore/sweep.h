@@ -27,6 +27,7 @@ enum class SweepSetup : uint8_t {
   kEndpoints,
   kProxy,  // a node with `endpoint-only`, whose clients keep sessions
   kSecret,
+  kRegions,  // two shards, which the exclusive workload of the operation's name forms and strikes
   kController,
   kControllerWithoutProvider,  // the last replica becomes the witness
 };

@@ -72,15 +72,15 @@ class ProtocolStepFinder {
 
 }  // namespace
 
-std::optional<size_t> AwaitProtocolStep(Stage& stage, size_t number, Instant deadline) {
-  ProtocolStepFinder finder(stage.site);
+std::optional<size_t> AwaitProtocolStep(Site& site, size_t number, Instant deadline,
+                                        const bool& is_over) {
+  ProtocolStepFinder finder(site);
   std::optional<size_t> node;
-  stage.site.AwaitStep(deadline, [&] {
-    if (stage.calm) return true;
+  site.AwaitStep(deadline, [&] {
+    if (is_over) return true;
     const std::optional<ProtocolStepFinder::Step> step = finder.Look();
     if (!step) return false;
-    stage.site.script_counts().protocol_steps.push_back(
-        fmt::format("node{} {}", step->node, step->what));
+    site.script_counts().protocol_steps.push_back(fmt::format("node{} {}", step->node, step->what));
     if (--number == 0) node = step->node;
     return node.has_value();
   });

@@ -10,12 +10,13 @@
 #include <cstddef>
 #include <optional>
 
-#include "scenarios/testbed/operations/steps/stage.h"
+#include "scenarios/testbed/run/site.h"
 
 namespace norn::scenarios::workloads {
 
 // Waits for the protocol step with that number, counted from 1 and from now on, and returns the node that took it. Adds each step to
-// ScriptCounts::protocol_steps. Nullopt: the deadline or the end of the scenario's duration came before.
-std::optional<size_t> AwaitProtocolStep(Stage& stage, size_t number, Instant deadline);
+// ScriptCounts::protocol_steps. Nullopt: the deadline came before, or `is_over` became true.
+std::optional<size_t> AwaitProtocolStep(Site& site, size_t number, Instant deadline,
+                                        const bool& is_over);
 
 }  // namespace norn::scenarios::workloads

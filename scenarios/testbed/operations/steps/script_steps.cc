@@ -203,7 +203,7 @@ std::optional<size_t> ScriptSteps::AwaitMoments(const ScriptStep& step) {
   if (step.moments == 0) return step.node;
   const Instant until = step.live ? site_.Now() + kLiveMomentsWithin : Instant::Never();
   if (step.at_protocol_step) {
-    const std::optional<size_t> actor = AwaitProtocolStep(stage_, step.moments, until);
+    const std::optional<size_t> actor = AwaitProtocolStep(site_, step.moments, until, stage_.calm);
     return actor ? std::optional((*actor + step.node) % site_.nodes()) : std::nullopt;
   }
   const auto changes_of = [this](size_t node) {
