@@ -27,6 +27,7 @@ _REFUSED = (("architecture=sharded", "architecture"), ("auth.pasword=x", "paswor
             ("archive.url=s3://b,archive.s3.endpoint=https://s3.example", "give archive.s3.credentialsSecret"),
             ("archive.url=s3://b,restore.url=s3://b/,archive.s3.endpoint=https://s3.example,archive.s3.credentialsSecret=x", "must differ"),
             ("archive.url=s3://b,archive.s3.endpoint=https://s3.example,archive.s3.credentialsSecret=x,archive.s3.podIdentity=true", "only one"),
+            ("architecture=cluster,standby.host=west", "standby needs architecture"), ("standby.user=x", "needs standby.passwordSecret"),
             ("tier.sizeGi=400", "Set it to 1000Gi"),
             ("service.announceHost=x", "need architecture replication"),
             ("service.type=NodePort,service.nodePorts.sentinel=30000", "needs sentinel.enabled"),
@@ -77,6 +78,16 @@ def _check_tier_on_the_host(site: Site) -> None:
     requests = [item["spec"]["template"]["spec"]["containers"][0]["resources"]["requests"].get("ephemeral-storage")
                 for item in yaml.safe_load_all(manifest) if item and item["kind"] == "StatefulSet"]
     assert requests == ["401Gi", None], requests
+
+
+def _check_standby(site: Site) -> None:
+    standby = {"host": "west.example", "user": "standby", "passwordSecret": "own"}
+    alone, shard = (_render(site, {"architecture": architecture, "standby": standby}) for architecture in ("standalone", "replication"))
+    assert "replicaof west.example 6379" in alone and "kind: Job" not in alone
+    assert "REPLICAOF west.example 6379" in shard and "replicaof" not in shard
+    for manifest in (alone, shard):
+        assert "primaryuser standby" in manifest and "NORN_PRIMARYAUTH" in manifest
+        _is_admitted(site, manifest)
 
 
 def _check_monitoring(site: Site) -> None:
@@ -131,6 +142,7 @@ def chart(site: Site, _install: object) -> Iterator[str]:
     _check_checksums(site)
     _check_names_and_ports(site)
     _check_tier_on_the_host(site)
+    _check_standby(site)
     yield "as a dependency, with global values, on OpenShift"
     _check_as_dependency(site)
     yield "the alerts select the release's own pods"

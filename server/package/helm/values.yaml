@@ -152,6 +152,15 @@ restore:
   extraArgs: []  # such as [--owner, NAME] or [--before-restart]
   resources: {}  # the Job needs the memory of the largest shard, and ephemeral storage for all
 
+# Makes the release a standby of a single shard in another release or region. Not for cluster.
+standby:
+  host: ""  # that shard's address; empty: none. For replication it counts only at the install
+  port: 6379
+  # The login at the other shard. For a switchover, the source needs one too.
+  user: ""
+  passwordSecret: ""
+  passwordSecretKey: password
+
 service:
   type: ClusterIP
   port: 6379

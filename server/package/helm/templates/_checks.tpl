@@ -92,6 +92,15 @@
 {{- if and (not ($v.restore).url) (or ($v.restore).at ($v.restore).beforeFlush ($v.restore).withSettings ($v.restore).keepExisting ($v.restore).extraArgs) }}
 {{- fail "the other values of restore need restore.url" }}
 {{- end }}
+{{- if and $cluster (or ($v.standby).host ($v.standby).user ($v.standby).passwordSecret) }}
+{{- fail "standby needs architecture standalone or replication. For a cluster, use archive.url in the other region" }}
+{{- end }}
+{{- if and ($v.standby).user (not $v.standby.passwordSecret) }}
+{{- fail "standby.user needs standby.passwordSecret" }}
+{{- end }}
+{{- if and ($v.standby).host ($v.restore).url }}
+{{- fail "give standby.host or restore.url, not both: a standby takes no writes" }}
+{{- end }}
 {{- if and $v.metrics.prometheusRule.enabled (not $v.metrics.serviceMonitor.enabled) }}
 {{- fail "metrics.prometheusRule needs metrics.serviceMonitor, which sets the labels that the alerts select" }}
 {{- end }}

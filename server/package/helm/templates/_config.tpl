@@ -69,6 +69,15 @@ elastic-grow-memory {{ int $v.cluster.growMemory }}
 elastic-grow-busy {{ int $v.cluster.growBusy }}
 elastic-shrink-after {{ int $v.cluster.shrinkAfter }}
 {{- end }}
+{{- if and $alone ($v.standby).host }}
+replicaof {{ $v.standby.host }} {{ int $v.standby.port }}
+{{- if $v.tls.enabled }}
+tls-replication yes
+{{- end }}
+{{- end }}
+{{- with ($v.standby).user }}
+primaryuser {{ . }}
+{{- end }}
 {{- if ($v.archive).url }}
 archive-url {{ $v.archive.url }}
 archive-keep {{ int $v.archive.keepSeconds }}

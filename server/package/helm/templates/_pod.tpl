@@ -150,6 +150,9 @@ ConfigMap they would keep its pods from restarting.
 - {name: NORN_TIER_DIR, value: /tier}
 - {name: NORN_TIER_SIZE, value: {{ . }}gb}
 {{- end }}
+{{- with ($v.standby).passwordSecret }}
+- {name: NORN_PRIMARYAUTH, valueFrom: {secretKeyRef: {name: {{ tpl . $root | quote }}, key: {{ $v.standby.passwordSecretKey | quote }}}}}
+{{- end }}
 {{- if eq (last .) "witness" }}
 - {name: NORN_THREADS, value: "1"}
 {{- else if $v.threads }}
@@ -197,6 +200,9 @@ covers passwords only together with a secret key.
 {{- end }}
 {{- with $auth.usersSecret }}
 {{- $parts = append $parts (include "norn.secretValue" (list $ . ($auth.usersSecretKey | default "users.acl"))) }}
+{{- end }}
+{{- with (.Values.standby).passwordSecret }}
+{{- $parts = append $parts (include "norn.secretValue" (list $ . $.Values.standby.passwordSecretKey)) }}
 {{- end }}
 {{- compact $parts | join "\n" | sha256sum }}
 {{- end }}

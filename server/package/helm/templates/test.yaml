@@ -17,6 +17,10 @@ spec:
       args:
         - EVAL
         - >-
+          {{- if (.Values.standby).host }}
+          if string.find(redis.pcall('SET', KEYS[1], 'hello').err or '', 'READONLY') then
+          return redis.call('EXISTS', KEYS[1]) and 'a standby, which serves reads' end
+          {{- end }}
           redis.call('SET', KEYS[1], 'hello')
           return redis.call('GETDEL', KEYS[1]) == 'hello' and 'written and read' or redis.error_reply('the key has another value')
         - "1"
