@@ -55,13 +55,16 @@ def add_standalone_pair(reports: Reports, folder: str) -> None:
 
 
 def add_sentinel(reports: Reports) -> None:
-    """A single shard of one node, which also answers as a Sentinel."""
-    sentinel_port, metrics_port = free_port(), free_port()
+    """A single shard of one node, which also answers as a Sentinel, and its standby."""
+    sentinel_port, metrics_port, endpoint_port = free_port(), free_port(), free_port()
     flags = {"cluster-enabled": "yes", "cluster-single-shard": "yes", "save": "", "sentinel-port": str(sentinel_port),
-             "metrics-port": str(metrics_port)}
+             "metrics-port": str(metrics_port), "endpoint-port": str(endpoint_port)}
     with Server(flags, threads=1, port=free_node_port()) as node:
         node.ask("CLUSTER", "ADDSLOTSRANGE", "0", "16383")
         wait_for(lambda: node.info("cluster")["sentinel_names_primary"] == "1", "the Sentinel port names the primary")
+        with Server({"replicaof": f"{HOST} {endpoint_port}", "save": ""}, threads=1) as standby:
+            wait_for(lambda: standby.info("replication").get("standby_state") == "streaming", "the standby has synced")
+            reports.add_info(standby.port)
         reports.add_info(node.port)
         reports.add_info(sentinel_port)
         reports.add_metrics(metrics_port)
