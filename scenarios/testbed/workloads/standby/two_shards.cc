@@ -222,6 +222,11 @@ bool IsSetAside(Regions& regions, const std::string& key) {
 
 void RejoinFormerSource(Regions& regions, bool strikes) {
   Site& site = regions.site();
+  site.Await(CheckId::kCopiesEqual, kRegionsHealWithin, [&] {
+    const size_t primary = regions.AwaitPrimary(regions.source());
+    const bool is_alone = regions.is_synchronous() && regions.Info(primary, "sync_replicas") == "0";
+    return is_alone ? "unhealed: the promoted shard has no in-sync replica" : "";
+  });
   const size_t former = regions.standby();
   const std::string unsent = regions.writes().back().key;
   const bool was_acknowledged = regions.writes().back().acknowledged != Instant::Never();
