@@ -9,6 +9,7 @@
 #include <utility>
 #include <vector>
 #include "net/status/tool/key_usage.h"
+#include "net/status/tool/standbys.h"
 #include "net/status/tool/status_text.h"
 #include "net/wire/json_text.h"
 
@@ -303,7 +304,8 @@ std::string StatusPage(const ClusterStatus& status, const Timeline* timeline) {
           "<div class=columns>" +
               SectionHtml("survival", "What it would survive", SurvivalLines(status)) +
               EventsHtml(status, timeline) + "</div>",
-          NodesHtml(status, rows), SectionHtml("tiers", "Values on SSD", TierLines(status))})
+          NodesHtml(status, rows), SectionHtml("standbys", "Standbys", StandbyLines(status)),
+          SectionHtml("tiers", "Values on SSD", TierLines(status))})
       html += "<section>" + part + "</section>";
   }
   html += "</main>";
