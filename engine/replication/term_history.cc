@@ -4,7 +4,6 @@
 #include <fmt/format.h>
 #include <algorithm>
 #include <charconv>
-#include <functional>
 #include <utility>
 #include "absl/strings/str_split.h"
 #include "engine/base/check.h"
@@ -23,8 +22,16 @@ bool ReadHexField(std::string_view field, Number& number) {
   return error == std::errc() && stop == end && !field.starts_with('-');
 }
 
-bool IsSameEntry(const TermEntry& one, const TermEntry& other) {
-  return one.term == other.term && (one.id == other.id || one.id == 0 || other.id == 0);
+// An entry without an id stands for any entry of its term. It counts only if no entry has the same id, since a shard that has copied
+// an outside server has both.
+auto FindSameEntry(std::span<const TermEntry> entries, const TermEntry& wanted) {
+  const auto with_id = std::ranges::find_if(entries, [&wanted](const TermEntry& entry) {
+    return entry.term == wanted.term && entry.id == wanted.id;
+  });
+  if (with_id != entries.end()) return with_id;
+  return std::ranges::find_if(entries, [&wanted](const TermEntry& entry) {
+    return entry.term == wanted.term && (entry.id == 0 || wanted.id == 0);
+  });
 }
 
 bool HasEntryIds(std::span<const TermEntry> entries) {
@@ -124,7 +131,7 @@ bool TermHistory::WouldLoseWrites(StreamOffset offset, const TermHistory& other,
     return other_origin || (own.back().id != 0 && other.TermAt(other_offset) > own.back().term);
   const StreamOffset end = OffsetAt(offset);
   for (size_t count = own.size(); count > 0; --count) {
-    const auto common = std::ranges::find_if(theirs, std::bind_front(IsSameEntry, own[count - 1]));
+    const auto common = FindSameEntry(theirs, own[count - 1]);
     if (common == theirs.end()) continue;
     if (count < own.size() && end > own[count].first_offset) return true;  // they lack a whole term
     const std::span<const TermEntry> later(common + 1, theirs.end());

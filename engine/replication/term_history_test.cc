@@ -29,6 +29,15 @@ TEST(TermHistory, AWinnerDropsTheTermsThatItHasNotReached) {
   EXPECT_EQ(HistoryWith({kFounding, kCleanAt100, kWin}), HistoryWith({kFounding, kWin}));
 }
 
+TEST(TermHistory, AnEntryWithoutAnIdDoesNotHideTheCommonOneBehindIt) {
+  constexpr TermEntry kCopied{.term = 0, .id = 0};
+  constexpr TermEntry kOwn{.term = 0, .id = 1, .first_offset = 50};
+  const TermHistory own = HistoryWith({kCopied, kOwn});
+  const TermHistory restarted = HistoryWith({kCopied, kOwn, kUncleanAt100});
+  EXPECT_FALSE(own.WouldLoseWrites(100, restarted, 200));
+  EXPECT_TRUE(own.WouldLoseWrites(101, restarted, 200));
+}
+
 TEST(TermHistory, BytesBehindASealBelongToTheNextTerm) {
   TermHistory history = HistoryWith({kFounding});
   history.Seal(80);
