@@ -248,8 +248,8 @@ HttpResponse MetricsServer::Probe(std::string (*why_not)(const Readiness&),
       .joins_set_below = options.sync_eligible ? target : 0,
       .awaits_vote = AwaitsVote(),
       .indispensable_next = IndispensableNext()};
-  if (cluster_ != nullptr && why_not == WhyNotReady)
-    readiness.cluster += cluster_->Info();  // the votes and the lease
+  if (cluster_ != nullptr)
+    readiness.cluster += cluster_->Info();  // the votes, the lease and the link
   for (const auto& service : services_) service->AddToReadiness(readiness);
   const std::string reasons = why_not(readiness);
   if (reasons.empty()) return {.body = "ready\n"};
