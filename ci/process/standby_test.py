@@ -151,6 +151,7 @@ class Copy(StandbyCase):
                 wire.run("SET", "smuggled", "1")
         self.assertEqual(primary.ask("EXISTS", "smuggled"), 0)
 
+    # reason: openssl makes the certificate; owner: net/replication
     @unittest.skipUnless(shutil.which("openssl"), "needs openssl")
     def test_a_copy_follows_over_tls(self):
         key, cert = self.path("tls.key"), self.path("tls.crt")
