@@ -125,6 +125,21 @@ class Copy(StandbyCase):
         self.assertRegex(str(copy.ask("REPLICAOF", "NO", "ONE")), r"all writes up to \d\d:\d\d:\d\d UTC, \d+ s ago")
         self.assertEqual([copy.ask("REPLICAOF", "NO", "ONE", "FORCE"), copy.ask("SET", "x", "1"), state_of(copy)], ["OK", "OK", None])
 
+    def test_a_wrong_address_lifts_no_guard(self):
+        (source,), (shard,) = self.region(), self.region()
+        plain = self.start({"save": "", "aclfile": self.path("users.acl")})
+        self.write(source, "kept")
+        self.assertEqual(shard.ask("REPLICAOF", HOST, str(self.door(source))), "OK")
+        for standby in (shard, self.copy(self.door(source))):
+            self.await_key("kept", standby)
+            for port, state in ((free_port(), "down"), (plain.port, "blocked")):
+                self.assertEqual(standby.ask("REPLICAOF", HOST, str(port)), "OK")
+                wait_for(lambda one=standby, state=state: state_of(one) == state, f"the standby is {state}")
+                self.assertRegex(str(standby.ask("REPLICAOF", "NO", "ONE")), "FORCE")
+                self.assertEqual(standby.ask("GET", "kept"), b"1")
+            self.assertEqual(standby.ask("REPLICAOF", HOST, str(plain.port), "FORCE"), "OK")
+            wait_for(lambda one=standby: state_of(one) is None and one.ask("DBSIZE") == 0, "it is an ordinary replica", 60)
+
     def test_a_replica_at_a_normal_port_is_no_standby(self):
         (source,) = self.region()
         self.write(source, "key")

@@ -42,7 +42,7 @@ std::string Switchover::Run() {
       target.ok() ? probe.Ask(kMayPromote, deadline_).status() : target.status();
   std::string why;
   if (!status.ok()) {
-    why = fmt::format("asking the target failed: {}", OnOneLine(MessageOf(status)));
+    why = fmt::format("asking the target failed ({})", OnOneLine(MessageOf(status)));
   } else if (!follows) {
     why = Begin(*target);
   } else if (target->role == ToldTerms::Role::kFollows) {

@@ -126,7 +126,7 @@ std::optional<PsyncMode> Standby::Plan(Source source) {
   source_ = std::move(source);
   if (!source_.is_endpoint) {
     if (!is_active() || store_.record().forced || !HasKeys()) return PsyncMode::kAny;
-    Block("the server at that address is no endpoint any more");
+    Block("the server at that address is no endpoint");
     return std::nullopt;
   }
   CHECK(source_.terms.has_value());

@@ -66,7 +66,7 @@ void UpstreamRecord::Retarget(const config::ReplicaOf& to, bool force) {
     *this = {};
     return;
   }
-  if (to != server) at_endpoint = false;
+  // `at_endpoint` stays, or a mistyped address would lift the guard and allow a promotion without FORCE.
   if (to != server || force) hands_over = false;
   server = to;
   forced = force;
