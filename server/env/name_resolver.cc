@@ -10,6 +10,7 @@
 #include <thread>
 
 #include "engine/base/check.h"
+#include "engine/base/number.h"
 
 namespace norn::server {
 namespace {
@@ -25,6 +26,9 @@ ResolvedAddresses LookUpName(const std::string& address) {
   const size_t colon = address.rfind(':');
   CHECK(colon != std::string::npos);
   const std::string host = address.substr(0, colon);
+  // getaddrinfo would take a larger number modulo 65536.
+  if (ParseUint64(address.substr(colon + 1)).value_or(0) > UINT16_MAX)
+    return absl::InvalidArgumentError("the address has no valid port");
   addrinfo hints = {};
   hints.ai_socktype = SOCK_STREAM;
   hints.ai_flags = AI_NUMERICSERV;

@@ -85,6 +85,10 @@ TEST(Network, ConnectsToANameAndTellsWhenThereIsNone) {
     const auto none = mine.network().Connect("no-such-host.invalid:80", deadline).status();
     EXPECT_EQ(none.code(), absl::StatusCode::kNotFound) << none;
     EXPECT_THAT(std::string(none.message()), HasSubstr("no-such-host.invalid"));
+    const int wrapped = std::stoi(address.substr(address.rfind(':') + 1)) + 65536;
+    EXPECT_EQ(
+        mine.network().Connect("127.0.0.1:" + std::to_string(wrapped), deadline).status().code(),
+        absl::StatusCode::kInvalidArgument);
   });
 }
 
