@@ -155,6 +155,10 @@ absl::StatusOr<RunningNode> ReadRunningNode(ServerLink& link) {
   RunningNode node{.facts = ReadFacts(link)};
   if (node.facts.info.contains("cluster_shared_version")) ReadSharedSettings(link, node);
   if (!link.status().ok()) return link.status();
+  if (node.facts.info.empty() && !node.facts.refusals.empty()) {
+    return absl::FailedPreconditionError(
+        fmt::format("{} refuses {}", link.address(), node.facts.refusals.front()));
+  }
   if (!node.facts.is_norn()) {
     return absl::FailedPreconditionError(
         fmt::format("{} does not say in INFO that it is norn. For another server, use --compare",
