@@ -146,7 +146,15 @@ void MovingCluster::FailOver(size_t tag, bool kills, const Words& probe) {
     AwaitReplica(site_, shard.primary, shard.replica);
     site_.Kill(shard.primary);
   } else {
-    replica.Call("CLUSTER FAILOVER");
+    // A replica refuses the order until its bus link to a restarted primary is up again.
+    Link order(site_, shard.replica, Link::Errors::kAllPass);
+    site_.Await(CheckId::kErrorsJustified, kMovedWithin, [&] {
+      const Reply reply = order.Call("CLUSTER FAILOVER");
+      if (!reply.IsError()) return std::string();
+      if (!reply.text.contains("Master is down"))
+        site_.Abort(CheckId::kErrorsJustified, reply.text);
+      return reply.text;
+    });
   }
   site_.Await(CheckId::kErrorsJustified, kMovedWithin,
               [&] { return replica.Info("replication", "role") == "master" ? "" : "no failover"; });
