@@ -34,11 +34,10 @@ def cpu(bench: Any, wanted: Collection[str], server_cores: set[int], load_cores:
                                    for login in (LOGIN, []))
                     if turn:
                         spent[kind].append((ruled, free))
-            ratios = {kind: statistics.median(ruled / free for ruled, free in pairs) for kind, pairs in spent.items()}
-            bench.say(f"{name}: " + ", ".join(f"{kind} {ratio:.3f}x" for kind, ratio in ratios.items()))
-            bench.add(name, "ns of server CPU a command, key rules; norn against itself without",
-                      {kind: statistics.median(ruled for ruled, _ in pairs) for kind, pairs in spent.items()},
-                      ratios["norn"], TARGET, {"ratios": ratios})
+            figures, bases = ({kind: statistics.median(pair[side] for pair in pairs) for kind, pairs in spent.items()} for side in (0, 1))
+            bench.say(f"{name}: " + ", ".join(f"{kind} {ns:.0f} ns, {bases[kind]:.0f} ns without rules" for kind, ns in figures.items()))
+            bench.add(name, "ns of server CPU a command, key rules; norn against itself without", figures, bases["norn"], TARGET,
+                      {"without_rules": bases})
     finally:
         for server in servers.values():
             server.stop()

@@ -7,14 +7,13 @@ answers it with an error. The table has the geometric mean of each size, and the
 import dataclasses
 import functools
 import statistics
-import time
 from collections.abc import Collection
 from typing import Any, NamedTuple
 
 from bench_server import Server
 from footprint_forms import FIXTURE_BATCH, Encoder, Form, Row, read_table, with_key_suffix
 from footprint_node import clear_server, exchange
-from ordinary_turns import alternate, median_ratio
+from ordinary_turns import alternate
 
 ROWS = ["commands"]
 THREADS = 16
@@ -42,14 +41,6 @@ class Unplayable(Exception):
     """A server answers the form or its fixture with an error."""
 
 
-def _settled_cpu_ns(server: Server) -> int:
-    """The kernel adds a thread's time when the thread stops running."""
-    before = -1
-    while before != (before := int(server.cpu_ns())):
-        time.sleep(0.0002)
-    return before
-
-
 def _cost_ns(server: Server, form: Form, size: Size) -> float:
     """Returns the CPU time of one copy of the form, on a new fixture."""
     with server.wire() as control, server.wire() as client:
@@ -59,17 +50,17 @@ def _cost_ns(server: Server, form: Form, size: Size) -> float:
         if fixture.error or not isinstance(dump, bytes):
             raise Unplayable
         request = dataclasses.replace(size.encoder(form), dump=dump).request(size.repeated(form.commands))
-        began_ns = _settled_cpu_ns(server)
+        began_ns = server.settled_cpu_ns()
         reply = exchange(client.socket, request)
         if reply.error or reply.is_closed:
             raise Unplayable
-        return (_settled_cpu_ns(server) - began_ns) / size.copies
+        return float(server.settled_cpu_ns() - began_ns) / size.copies
 
 
 def _measure(servers: dict[str, Server], form: Form, size: Size, turns: int) -> dict[str, Any]:
     costs = alternate({kind: functools.partial(_cost_ns, server, form, size) for kind, server in servers.items()}, turns, 0)
-    return {"figures": {kind: statistics.median(samples) for kind, samples in costs.items()},
-            "ratio": median_ratio(costs["norn"], costs["redis"])}
+    figures = {kind: statistics.median(samples) for kind, samples in costs.items()}
+    return {"figures": figures, "ratio": figures["norn"] / figures["redis"]}
 
 
 def _run_size(bench: Any, servers: dict[str, Server], name: str, admin_commands: frozenset[str]) -> None:
@@ -87,9 +78,9 @@ def _run_size(bench: Any, servers: dict[str, Server], name: str, admin_commands:
         results[row] = result
         is_excused = form.names(admin_commands)[-1] in admin_commands and result["figures"]["norn"] < OPERATOR_NS
         if result["ratio"] > ROW_TARGET and not is_excused:
-            bench.add(row, "ns of server CPU", result["figures"], result["ratio"], ROW_TARGET)
+            bench.add(row, "ns of server CPU", result["figures"], result["figures"]["redis"], ROW_TARGET)
     means = {kind: statistics.geometric_mean(result["figures"][kind] for result in results.values()) for kind in servers}
-    bench.add(f"commands-{name}", f"ns of server CPU, geometric mean of {len(results)} forms", means, means["norn"] / means["redis"],
+    bench.add(f"commands-{name}", f"ns of server CPU, geometric mean of {len(results)} forms", means, means["redis"],
               MEAN_TARGET, results)
 
 

@@ -61,7 +61,7 @@ def _real_texts(bench: Any) -> None:
         base = "valkey" if "valkey" in figures else "redis"
         bench.say(f"compression-real-{name}: {many_threads / figures[base]:.2f} with 16 threads")
         bench.add(f"compression-real-{name}", f"resident bytes a text of {total_bytes // len(values):,} bytes, of {base}'s, {len(values):,}",
-                  figures, figures["norn"] / figures[base], REAL_MEMORY_TARGET, {"16 threads": many_threads})
+                  figures, figures[base], REAL_MEMORY_TARGET, {"16 threads": many_threads})
 
 
 def run(bench: Any, wanted: Collection[str], server_cores: set[int], load_cores: set[int]) -> None:
@@ -80,7 +80,7 @@ def run(bench: Any, wanted: Collection[str], server_cores: set[int], load_cores:
         base = "valkey" if "valkey" in figures else "redis"
         bench.say("compression-memory: " + ", ".join(f"{kind} {size:.0f} B" for kind, size in figures.items()) + f", off {plain:.0f} B")
         bench.add("compression-memory", f"resident bytes a JSON record of {sum(map(len, values)) // count} bytes, of {base}'s, {count:,}",
-                  figures, figures["norn"] / figures[base], MEMORY_TARGET, {"off": plain})
+                  figures, figures[base], MEMORY_TARGET, {"off": plain})
         servers = {"on": on, "off": off}
         _added_cpu(bench, "compression-get", GET_TARGET_NS, servers,
                    [lambda server: server.benchmark("get", count, PIPELINE, count, load_cores)[0]] * rounds)

@@ -158,5 +158,5 @@ def replica(bench, wanted, server_cores, load_cores, keys):
         figures = {kind: medians[(name, kind, True)] for kind in bench.contestants}
         alone_ns = {kind: medians[(name, kind, False)] for kind in bench.contestants}
         bench.say(f"{name}: " + ", ".join(f"{kind} {alone_ns[kind]:.0f} ns alone, {ns:.0f} ns" for kind, ns in figures.items()))
-        bench.add(name, "ns of server CPU a command with a replica, against alone", figures, figures["norn"] / alone_ns["norn"],
+        bench.add(name, "ns of server CPU a command with a replica, against alone", figures, alone_ns["norn"],
                   REPLICA_TARGET, {"alone": alone_ns, "ratio_to_alone": {k: figures[k] / alone_ns[k] for k in figures}})

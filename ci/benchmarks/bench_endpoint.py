@@ -75,8 +75,8 @@ def nutcracker(program: str, owner: Server, cores: set[int]) -> Iterator[Way]:
                 process.kill()
 
 
-def turns(bench: Any, owner: Server, ways: dict[str, Way], pipeline: int, requests: int, load_cores: set[int]) -> tuple[float, dict[str, float]]:
-    """Returns medians over the turns: of the first way's CPU time against the second's, and of each process's nanoseconds a GET."""
+def turns(bench: Any, owner: Server, ways: dict[str, Way], pipeline: int, requests: int, load_cores: set[int]) -> dict[str, float]:
+    """Returns the nanoseconds of CPU time a GET, of each way and of its owner alone, as medians over the turns."""
     requests //= 4 if bench.quick else 1
     rows = []
     for _ in range(bench.repetitions + 1):  # the first warms up and is not counted
@@ -86,9 +86,7 @@ def turns(bench: Any, owner: Server, ways: dict[str, Way], pipeline: int, reques
             row[f"{name}: owner"], _ = owner.benchmark("get", requests, pipeline, KEYS, load_cores, port=port)
             row[name] = sum(cpu_ns_of(pid) - ns for pid, ns in zip(pids, before)) / requests
         rows.append(row)
-    ours, theirs = ways
-    ratio = statistics.median(row[ours] / row[theirs] for row in rows[1:])
-    return ratio, {name: statistics.median(row[name] for row in rows[1:]) for name in rows[0]}
+    return {name: statistics.median(row[name] for row in rows[1:]) for name in rows[0]}
 
 
 def forwarded(bench: Any, names: list[str], owner: Server, server_cores: set[int], load_cores: set[int]) -> None:
@@ -99,17 +97,18 @@ def forwarded(bench: Any, names: list[str], owner: Server, server_cores: set[int
     with proxy(bench.contestants["norn"], owner, server_cores, 1) as ours, nutcracker(program, owner, server_cores) as theirs:
         for name in names:
             pipeline, requests, target = FORWARD_ROWS[name]
-            ratio, found = turns(bench, owner, {"endpoint": ours, "nutcracker": theirs}, pipeline, requests, load_cores)
+            found = turns(bench, owner, {"endpoint": ours, "nutcracker": theirs}, pipeline, requests, load_cores)
             bench.say(f"{name}: " + ", ".join(f"{way} {ns:.0f} ns" for way, ns in found.items()))
-            bench.add(name, "ns of CPU a GET, endpoint and owner; against nutcracker and owner", {"norn": found["endpoint"]}, ratio, target, found)
+            bench.add(name, "ns of CPU a GET, endpoint and owner; against nutcracker and owner", {"norn": found["endpoint"]}, found["nutcracker"],
+                      target, found)
 
 
 def own_keys(bench: Any, owner: Server, port: int, load_cores: set[int]) -> None:
     ways = {"endpoint": (port, [owner.pid]), "normal": (owner.port, [owner.pid])}
     for name, (pipeline, requests, _) in FORWARD_ROWS.items():
-        ratio, found = turns(bench, owner, ways, pipeline, requests, load_cores)
-        bench.add(name.replace("get", "own"), "ns of CPU a GET of an own key; against the normal port", {"norn": found["endpoint"]}, ratio,
-                  OWN_TARGET, found)
+        found = turns(bench, owner, ways, pipeline, requests, load_cores)
+        bench.add(name.replace("get", "own"), "ns of CPU a GET of an own key; against the normal port", {"norn": found["endpoint"]},
+                  found["normal"], OWN_TARGET, found)
 
 
 def sockets_of(pid: int) -> int:

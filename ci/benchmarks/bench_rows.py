@@ -1,6 +1,7 @@
 #!/usr/bin/env python3
 """The rows of ci/bench, their targets, and the table. Server pinned to core 0, load to core 1; servers take turns within
-a repetition (A B A B ...), so that a slow minute of the machine hits both; each figure is the median."""
+a repetition (A B A B ...), so that a slow minute of the machine hits both; each figure is the median.
+A ratio is the quotient of the columns `norn` and `base`. The base is the other server's figure, unless the unit names another."""
 
 import argparse
 import json
@@ -35,13 +36,15 @@ import bench_wide
 import bench_writes
 import ordinary_rows
 from bench_server import IdleConnections, Server
-from ordinary_servers import LIMIT
+from compare_tables import LIMIT
+from printed_figures import figure_text, ratio_text
 
 ROOT = os.path.dirname(os.path.dirname(os.path.dirname(os.path.abspath(__file__))))
 sys.path.append(os.path.join(ROOT, "ci", "process"))
 from certificates import Certificates  # noqa: E402  pylint: disable=wrong-import-position
 SERVER_CORES, LOAD_CORES, BOTH_CORES = {0}, {1}, {0, 1}
 KEYS = 1_000_000
+DIGITS = 4  # of the table's figures
 
 # CPU rows: name -> (redis-benchmark test, pipeline, requests, target ratio to redis-server).
 CPU_ROWS = {
@@ -75,11 +78,13 @@ class Bench:
         self.rows = []
         self.samples = {}  # (row, kind) -> list of ns per command
 
-    def add(self, row, unit, figures, ratio, target, detail=None):
-        """target: an upper bound on `ratio` where there is one, else on norn's own figure."""
-        measured = ratio if ratio is not None else figures["norn"]
-        self.rows.append({"row": row, "unit": unit, "figures": figures, "ratio": ratio, "target": target,
-                          "ok": measured <= target, "detail": detail or {}})
+    def add(self, row, unit, figures, base, target, detail=None, at_least=False):
+        """base: the figure that norn's is divided by. target: a bound on that ratio, or without a base on norn's own figure.
+        at_least: the target is a lower bound, for a figure such as a rate."""
+        ratio = None if base is None else figures["norn"] / base
+        measured = figures["norn"] if ratio is None else ratio
+        self.rows.append({"row": row, "unit": unit, "figures": figures, "base": base, "ratio": ratio, "target": target, "at_least": at_least,
+                          "ok": measured >= target if at_least else measured <= target, "detail": detail or {}})
 
     def cpu(self, wanted):
         self._cpu_rows([name for name in CPU_ROWS if name in wanted], None)
@@ -122,7 +127,7 @@ class Bench:
         for kind, values in samples.items():
             self.samples[(name, kind)] = values
         say(f"{name}: " + ", ".join(f"{kind} {ns:.0f} ns" for kind, ns in figures.items()))
-        self.add(name, "ns of server CPU a command", figures, figures["norn"] / figures["redis"], target,
+        self.add(name, "ns of server CPU a command", figures, figures["redis"], target,
                  {"samples": samples, "requests_per_second": {k: statistics.median(v) for k, v in rates.items()}})
 
     def memory(self, wanted):
@@ -175,19 +180,18 @@ class Bench:
                 server.stop()
         figures, rates = ({kind: statistics.median(run[column] for run in runs[kind]) for kind in runs} for column in (0, 1))
         say("connect: " + ", ".join(f"{kind} {rate:.0f} a second" for kind, rate in rates.items()))
-        self.add("connect", "ns of server CPU a connection", figures, figures["norn"] / figures["redis"], 1.0, {"requests_per_second": rates})
+        self.add("connect", "ns of server CPU a connection", figures, figures["redis"], 1.0, {"requests_per_second": rates})
 
 
 def table(rows, kinds):
-    lines = [["row", *kinds, "norn/base", "target", "verdict", "unit"]]
+    """kinds: the other servers."""
+    lines = [["row", "norn", "base", "norn/base", "target", "verdict", *kinds, "unit"]]
     for row in rows:
-        cells = [f"{row['figures'][kind]:,.1f}" if kind in row["figures"] else "-" for kind in kinds]
-        if row["ratio"] is not None:
-            ratio, target = f"{row['ratio']:.2f}x", f"<= {row['target']:.2f}x"
-        else:
-            base = row["figures"].get("redis")  # some rows measure norn alone
-            ratio, target = f"{row['figures']['norn'] / base:.2f}x" if base else "-", f"<= {row['target']:,}"
-        lines.append([row["row"], *cells, ratio, target, "ok" if row["ok"] else "MISS", row["unit"]])
+        texts = {kind: figure_text(figure, DIGITS) for kind, figure in row["figures"].items()}
+        base = texts.get("redis") if row["base"] is None else figure_text(row["base"], DIGITS)  # some rows measure norn alone
+        target = (">= " if row["at_least"] else "<= ") + (f"{row['target']:,}" if row["base"] is None else f"{row['target']:.2f}x")
+        lines.append([row["row"], texts["norn"], base or "-", ratio_text(texts["norn"], base) if base else "-", target,
+                      "ok" if row["ok"] else "MISS", *(texts.get(kind, "-") for kind in kinds), row["unit"]])
     widths = [max(len(line[column]) for line in lines) for column in range(len(lines[0]))]
     return "\n".join("  ".join(cell.ljust(width) for cell, width in zip(line, widths)).rstrip() for line in lines)
 
@@ -251,7 +255,7 @@ def main():
     bench_sync.run(bench, wanted, SERVER_CORES, LOAD_CORES)
     bench_endpoint.run(bench, wanted, SERVER_CORES, LOAD_CORES)
     has_limit = any(LIMIT in row["figures"] for row in bench.rows)
-    print(table(bench.rows, [*contestants, LIMIT] if has_limit else list(contestants)))
+    print(table(bench.rows, [*list(contestants)[1:], *([LIMIT] if has_limit else [])]))
     print(f"bench: {sum(row['ok'] for row in bench.rows)} of {len(bench.rows)} targets met, {time.monotonic() - started:.0f} s"
           + (" (quick)" if arguments.quick else ""))
     os.makedirs(os.path.dirname(arguments.json), exist_ok=True)

@@ -31,12 +31,12 @@ def _scaling(bench: Any) -> None:
         cells = dict(zip(header, line))
         name = f"scaling-{cells['row']}-{cells['zipf']}"
         if cells["output"] == "none":
-            bench.add(name, "ns of CPU time; the ratio is the rate of one busy thread to that of two", {"norn": float(cells["ns2"])},
-                      1 / float(cells["ratio"]), 1 / (SERIAL_RATE_MIN if cells["row"] in SERIAL_ROWS else TWO_THREAD_RATE_MIN), cells)
+            bench.add(name, "the rate of two busy threads over that of one", {"norn": float(cells["ratio"])}, None,
+                      SERIAL_RATE_MIN if cells["row"] in SERIAL_ROWS else TWO_THREAD_RATE_MIN, cells, at_least=True)
         else:
             share = float(cells["journal"])
             bench.add(f"{name}-share", "ns that only executor 0 can use; the ratio is to the whole operation",
-                      {"norn": share * float(cells["ns1"])}, share, SERIAL_SHARE_MAX, cells)
+                      {"norn": share * float(cells["ns1"])}, float(cells["ns1"]), SERIAL_SHARE_MAX, cells)
 
 
 def _job_us(server: Server) -> float:
@@ -52,8 +52,7 @@ def _bullmq(bench: Any, cores: set[int]) -> None:
     with Server(bench.contestants["norn"], "norn", cores, THREADS) as norn, Server(bench.contestants["redis"], "redis", cores) as other:
         pairs = [(_job_us(norn), _job_us(other)) for _ in range(bench.repetitions)]
     figures = {"norn": statistics.median(pair[0] for pair in pairs), "redis": statistics.median(pair[1] for pair in pairs)}
-    bench.add("bullmq", f"us of server CPU a job, {THREADS} threads", figures,
-              statistics.median(ours / theirs for ours, theirs in pairs), 1.0, {"pairs": pairs})
+    bench.add("bullmq", f"us of server CPU a job, {THREADS} threads", figures, figures["redis"], 1.0, {"pairs": pairs})
 
 
 def run(bench: Any, wanted: Collection[str], cores: set[int]) -> None:

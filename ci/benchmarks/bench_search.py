@@ -75,7 +75,7 @@ def _faiss(vectors: list[bytes]) -> dict[str, float]:
 
 def _library_rows(bench: Any, row: str, figures: dict[str, float], faiss_us: dict[str, float]) -> None:
     def add(name: str, unit: str, own: float, other: float, target: float) -> None:
-        bench.add(f"{row}-{name}", unit, {"norn": own}, own / other, target, {"other": other})
+        bench.add(f"{row}-{name}", unit, {"norn": own}, other, target)
 
     for recall, target in SPEED_TARGETS.items():
         own = figures[f"norn-{recall}"]
@@ -164,7 +164,7 @@ def _get_p99_us(server: Any, queries: list[bytes], count: int) -> float:
 def _server_rows(bench: Any, row: str, vectors: list[bytes], metric: str, figures: dict[str, float]) -> None:
     def add(name: str, unit: str, pairs: list[tuple[float, float]], target: float) -> None:
         own, other = map(statistics.median, zip(*pairs))
-        bench.add(f"{row}-{name}", unit, {"norn": own}, statistics.median(a / b for a, b in pairs), target, {"other": other})
+        bench.add(f"{row}-{name}", unit, {"norn": own}, other, target)
 
     search = f"*=>[KNN {TOP} @v $q EF_RUNTIME {figures['norn-99-ef']:.0f}]"
     queries = [encode(("FT.SEARCH", "idx", search, "NOCONTENT", "PARAMS", 2, "q", query)) for query in vectors[:QUERIES]]

@@ -94,7 +94,7 @@ def run(bench: Any, wanted: Collection[str], server_cores: set[int], load_cores:
     def add(row: str, unit: str, figure: float, base: float | None, target: float) -> None:
         bench.say(f"{row}: {figure:.2f}" + (f" beside {base:.2f}" if base else ""))
         if row in wanted:
-            bench.add(row, unit, {"norn": figure}, figure / (base or 1), target)
+            bench.add(row, unit, {"norn": figure}, base, target)
 
     with Server(bench.contestants["norn"], "norn", server_cores) as server:
         server.load(0, SET_KEYS)

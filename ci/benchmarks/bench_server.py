@@ -47,6 +47,7 @@ class Server(harness.Server):
     def __init__(self, path, kind, cores, threads=1, tls=None, flags=None, port=None):
         """tls: certificates.Certificates with one for `bench`; then benchmark() speaks TLS. flags: further options."""
         self.kind, self._tls = kind, tls
+        self.group = [self]  # the servers that the ordinary case places and measures as one, such as a primary and its replica
         flags = {"save": "", "appendonly": "no", "maxclients": "11000", "repl-diskless-sync-delay": "0", **(flags or {})}
         if not harness.is_norn(path):
             flags["io-threads"] = str(threads or 1)  # 0: the default
@@ -57,6 +58,13 @@ class Server(harness.Server):
 
     def cpu_ns(self):
         return cpu_ns_of(self.pid)
+
+    def settled_cpu_ns(self):
+        """The CPU time once the server has no work left. The kernel adds a thread's time when the thread stops running."""
+        before = -1
+        while before != (before := self.cpu_ns()):
+            time.sleep(0.0002)
+        return before
 
     def own_ns(self):
         """The part of that in the server's own code, not in the kernel's; in steps of 10 ms."""

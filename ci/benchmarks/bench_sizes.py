@@ -129,10 +129,10 @@ def _sizes(bench: Any, cores: set[int]) -> None:
     for name, commands, key_bytes in _cases():
         keys = max(4, (QUICK_DATA_BYTES if bench.quick else DATA_BYTES) // key_bytes)
         for what, figures in _measure(bench, commands, keys, cores).items():
-            ratio = figures["norn"] / min(value for kind, value in figures.items() if kind != "norn")
-            bench.say(f"{name}-{what}: " + ", ".join(f"{kind} {value:.0f} B" for kind, value in figures.items()) + f", {ratio:.2f}x")
+            base = min(value for kind, value in figures.items() if kind != "norn")
+            bench.say(f"{name}-{what}: " + ", ".join(f"{kind} {value:.0f} B" for kind, value in figures.items()))
             unit = "bytes of used_memory" if what == "used" else "resident bytes"
-            bench.add(f"{name}-{what}", f"{unit} a key, {keys:,}; the base is the better server", figures, ratio, SIZE_TARGET)
+            bench.add(f"{name}-{what}", f"{unit} a key, {keys:,}; the base is the better server", figures, base, SIZE_TARGET)
 
 
 def _blocked(bench: Any, cores: set[int]) -> None:

@@ -35,17 +35,22 @@ SHARDS = 100
 Pair = tuple[Server, Server]  # a primary and its replica
 
 
+def form_shard(primary: Server, replica: Server, synchronous: bool) -> None:
+    """Makes a cluster of two new nodes. synchronous: also waits for the replica to join the in-sync set."""
+    primary.ask("CLUSTER", "ADDSLOTSRANGE", "0", "16383")
+    primary.ask("CLUSTER", "MEET", HOST, str(replica.port))
+    wait_for(lambda: replica.ask("CLUSTER", "REPLICATE", primary.ask("CLUSTER", "MYID")) == "OK", "the replica knows its primary")
+    wait_for(lambda: replica.info("replication").get("master_link_status") == "up", "the replica has its copy")
+    wait_for(lambda: not synchronous or primary.info("replication").get("sync_replicas") == "1", "the replica is in the set")
+    wait_for(lambda: primary.ask("SET", "k", "v") == "OK", "the primary takes writes")
+
+
 @contextlib.contextmanager
 def pair(path: str, synchronous: bool, cores: tuple[set[int], set[int]], threads: int) -> Iterator[Pair]:
     flags = {"cluster-enabled": "yes", "target-sync-replicas": str(int(synchronous))}
     with Server(path, "norn", cores[0], threads, flags=flags, port=free_node_port()) as primary, \
             Server(path, "norn", cores[1], flags=flags, port=free_node_port()) as replica:
-        primary.ask("CLUSTER", "ADDSLOTSRANGE", "0", "16383")
-        primary.ask("CLUSTER", "MEET", HOST, str(replica.port))
-        wait_for(lambda: replica.ask("CLUSTER", "REPLICATE", primary.ask("CLUSTER", "MYID")) == "OK", "the replica knows its primary")
-        wait_for(lambda: replica.info("replication").get("master_link_status") == "up", "the replica has its copy")
-        wait_for(lambda: not synchronous or primary.info("replication").get("sync_replicas") == "1", "the replica is in the set")
-        wait_for(lambda: primary.ask("SET", "k", "v") == "OK", "the primary takes writes")
+        form_shard(primary, replica, synchronous)
         primary.load(0, KEYS)
         yield primary, replica
 
@@ -72,12 +77,11 @@ def latency(bench: Any, plain: Pair, synchronous: Pair, load_cores: set[int]) ->
         os.sched_setaffinity(0, before)
     p50 = {name: statistics.median(values) / 1000 for name, values in took.items()}
     bench.say("sync-p50: " + ", ".join(f"{name} {us:.1f} us" for name, us in p50.items()))
-    bench.add("sync-p50", "us for a SET; round trips more than without the option", {"norn": p50["sync"]},
-              (p50["sync"] - p50["plain"]) / p50["ping"], 1.2, p50)
+    bench.add("sync-p50", "us that the option adds to a SET; against a round trip", {"norn": p50["sync"] - p50["plain"]}, p50["ping"], 1.2, p50)
 
 
 def turns(bench: Any, pairs: tuple[Pair, Pair], test: str, requests: int, pipeline: int, load_cores: set[int]) -> dict[str, float]:
-    """Returns medians over the turns: the synchronous primary's figures, and their ratios to the plain one's in the same turn."""
+    """Returns medians over the turns: the CPU time and the rate of the synchronous primary, and of the plain one."""
     rows = []
     requests //= 4 if bench.quick else 1
     for _ in range((1 if bench.quick else TURNS) * bench.repetitions + 1):  # the first warms up and is not counted
@@ -86,7 +90,7 @@ def turns(bench: Any, pairs: tuple[Pair, Pair], test: str, requests: int, pipeli
             measured.append(primary.benchmark(test, requests, pipeline, KEYS, load_cores))
             replica.catch_up(primary)
         (plain_ns, plain_rate), (ns, rate) = measured
-        rows.append({"ns": ns, "rate": rate, "cpu_ratio": ns / plain_ns, "rate_ratio": rate / plain_rate})
+        rows.append({"ns": ns, "rate": rate, "plain_ns": plain_ns, "plain_rate": plain_rate})
     return {name: statistics.median(row[name] for row in rows[1:]) for name in rows[0]}
 
 
@@ -114,8 +118,8 @@ def reads(bench: Any, name: str, pairs: tuple[Pair, Pair], load_cores: set[int])
     pipeline, requests, _ = GET_ROWS[name]
     with writing(pairs):
         found = turns(bench, pairs, "get", requests, pipeline, load_cores)
-    bench.say(f"{name}: {found['cpu_ratio']:.3f}x the CPU time")
-    bench.add(name, "ns of server CPU a command; against no option", {"norn": found["ns"]}, found["cpu_ratio"], GET_TARGET, found)
+    bench.say(f"{name}: {found['ns']:.0f} ns, {found['plain_ns']:.0f} ns without the option")
+    bench.add(name, "ns of server CPU a command; against no option", {"norn": found["ns"]}, found["plain_ns"], GET_TARGET, found)
 
 
 def silent_replica(bench: Any, synchronous: Pair) -> None:
@@ -128,7 +132,7 @@ def silent_replica(bench: Any, synchronous: Pair) -> None:
         finally:
             replica.process.send_signal(signal.SIGCONT)
     held_ms = (time.monotonic() - began) * 1000
-    bench.add("sync-replica-silent", "ms that a reply is held; share of 2.5 s", {"norn": held_ms}, held_ms / HELD_MAX_MS, 1.0)
+    bench.add("sync-replica-silent", "ms that a reply is held", {"norn": held_ms}, None, HELD_MAX_MS)
 
 
 def many_shards(bench: Any) -> None:
@@ -148,7 +152,7 @@ def many_shards(bench: Any) -> None:
         raise SystemExit(f"sync-many-shards: {done.stderr}")
     bench.say(f"sync-many-shards: {found.group(0)}")
     held_ms = int(found.group(1))
-    bench.add("sync-many-shards", "simulated ms that replies are held; share of 2.5 s", {"norn": held_ms}, held_ms / HELD_MAX_MS, 1.0)
+    bench.add("sync-many-shards", "simulated ms that replies are held", {"norn": held_ms}, None, HELD_MAX_MS)
 
 
 def run(bench: Any, wanted: Collection[str], server_cores: set[int], load_cores: set[int]) -> None:
@@ -164,9 +168,9 @@ def run(bench: Any, wanted: Collection[str], server_cores: set[int], load_cores:
                 if name in SET_ROWS:
                     pipeline, requests, share = SET_ROWS[name]
                     found = turns(bench, (plain, synchronous), "set", requests, pipeline, load_cores)
-                    bench.say(f"{name}: {found['rate_ratio']:.2f} of the throughput, {found['cpu_ratio']:.2f}x the primary's CPU time")
-                    bench.add(name, "commands a second, 50 clients; time against no option", {"norn": found["rate"]},
-                              1 / found["rate_ratio"], 1 / share, found)
+                    bench.say(f"{name}: the primary takes {found['ns']:.0f} ns, {found['plain_ns']:.0f} ns without the option")
+                    bench.add(name, "commands a second, 50 clients; against no option", {"norn": found["rate"]},
+                              found["plain_rate"], share, found, at_least=True)
                 elif name in GET_ROWS:
                     reads(bench, name, (plain, synchronous), load_cores)
                 elif name == "sync-p50":

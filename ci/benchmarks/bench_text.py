@@ -162,14 +162,14 @@ def _speed_rows(bench: Any, contest: _Contest) -> None:
     figures = {name: {key: float(value) for key, value in contest.run(name, "time")} for name in contest.commands if name != "lucene-exact"}
     figures["fts5"] = _time_fts5(documents, queries)
     bench.say(f"text-speed: {figures}")
-    own, ratios = figures["norn"], []
+    own = figures["norn"]
+    fastest = {kind: min(figures[peer][kind] for peer in ("lucene", "xapian", "fts5")) for kind in KINDS}
     for kind in KINDS:
-        ratios.append(own[kind] / min(figures[peer][kind] for peer in ("lucene", "xapian", "fts5")))
-        bench.add(f"text-{kind}", "us for the best 10 without a total, of the fastest peer's", {"norn": own[kind]}, ratios[-1], 1.0,
+        bench.add(f"text-{kind}", "us for the best 10 without a total, of the fastest peer's", {"norn": own[kind]}, fastest[kind], 1.0,
                   {name: some[kind] for name, some in figures.items()})
     bench.add("text-queries", "us, of the fastest peer's: geometric means", {"norn": statistics.geometric_mean(own[k] for k in KINDS)},
-              statistics.geometric_mean(ratios), 1 / SPEED_TARGET)
-    bench.add("text-index", "us to index a document, of Lucene's", {"norn": own["index"]}, own["index"] / figures["lucene"]["index"], 1.0)
+              statistics.geometric_mean(fastest.values()), 1 / SPEED_TARGET)
+    bench.add("text-index", "us to index a document, of Lucene's", {"norn": own["index"]}, figures["lucene"]["index"], 1.0)
     bench.add("text-memory", "bytes of the text index for a word of the documents", {"norn": own["bytes"] / sum(map(len, documents))}, None,
               BYTES_TARGET, {"without_stop_words": own["bytes"] / own["words"]})
 
@@ -180,8 +180,7 @@ def _quality_rows(bench: Any, contest: _Contest) -> None:
         contest.write(documents, [["or", *words] for words, _ in judged])
         own, other, exact = (_ndcg([list(map(int, line[1:])) for line in contest.run(contestant, "rank") if line[0] == "best"], judged)
                              for contestant in ("norn", "lucene", "lucene-exact"))
-        bench.add(f"text-{name}", "nDCG@10; the ratio is Lucene's over norn's", {"norn": own}, other / own, 1.0,
-                  {"lucene": other, "lucene_with_exact_lengths": exact})
+        bench.add(f"text-{name}", "nDCG@10, of Lucene's", {"norn": own}, other, 1.0, {"lucene_with_exact_lengths": exact}, at_least=True)
 
 
 def run(bench: Any, wanted: Collection[str]) -> None:

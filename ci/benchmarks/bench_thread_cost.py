@@ -104,4 +104,4 @@ def run(bench: Any, wanted: Collection[str], cores: set[int]) -> None:
             other, *ours = (min(costs) for costs in zip(*rounds))
             for threads, cost in zip(THREADS, ours):
                 bench.add(f"cost-{name}-{threads}", "us of server CPU", {"norn": cost, "redis": other},
-                          None if work.us_max else cost / other, work.us_max or work.ratio_max)
+                          None if work.us_max else other, work.us_max or work.ratio_max)

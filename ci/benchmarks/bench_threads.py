@@ -1,5 +1,5 @@
 """The rows of ci/bench about threads. Nothing is pinned: servers and load share both cores, as they do when installed. Waking a core
-costs more than a command and varies from second to second, so each ratio is the median of many short neighbouring turns."""
+costs more than a command and varies from second to second, so each figure is the median of many short alternating turns."""
 
 import contextlib
 import csv
@@ -80,8 +80,7 @@ def _half_load(bench: Any, turns: int, cores: set[int]) -> None:
         pairs = [(_p99_us(tool, gathered, rate), _p99_us(tool, spread, rate)) for _ in range(turns // 2)]
     figures = {"norn": statistics.median(pair[0] for pair in pairs), "spread": statistics.median(pair[1] for pair in pairs)}
     bench.say(f"half-load-p99: {figures['norn']:.0f} us, spread {figures['spread']:.0f} us, at {rate} GETs a second")
-    bench.add("half-load-p99", "us; the ratio is to io-threads-always-active yes", figures,
-              statistics.median(ours / theirs for ours, theirs in pairs), P99_TARGET, {"pairs": pairs, "rate": rate})
+    bench.add("half-load-p99", "us; the ratio is to io-threads-always-active yes", figures, figures["spread"], P99_TARGET, {"pairs": pairs, "rate": rate})
 
 
 def run(bench: Any, wanted: set[str], cores: set[int]) -> None:

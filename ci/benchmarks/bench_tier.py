@@ -22,7 +22,7 @@ VALUE_BYTES = 1000
 PIPELINE = 16
 READS = 48_000
 COLD_GET_TARGETS = {1: 1.0, PIPELINE: 0.5}  # of Kvrocks' CPU time, by the depth of the pipeline
-ZIPF_SLOWDOWN_TARGET = 2.0
+ZIPF_RATE_MIN = 0.5  # of the rate without tier-dir
 
 Contestant = tuple[int, int]  # a process id and a port
 
@@ -97,9 +97,9 @@ def run(bench: Any, wanted: Collection[str], server_cores: set[int]) -> None:
     for name, figures in found.items():
         bench.say(f"tier: {name}: " + ", ".join(f"{title} {figure:.1f}" for title, figure in figures.items()))
     ours = found["norn"]
-    bench.add("tier-zipf", "pipelined GETs a second; the ratio is that of a norn without tier-dir over it", {"norn": ours["gets_per_s"]},
-              found["memory"]["gets_per_s"] / ours["gets_per_s"], ZIPF_SLOWDOWN_TARGET, found)
+    bench.add("tier-zipf", "pipelined GETs a second; against a norn without tier-dir", {"norn": ours["gets_per_s"]},
+              found["memory"]["gets_per_s"], ZIPF_RATE_MIN, found, at_least=True)
     for depth, target in COLD_GET_TARGETS.items() if "kvrocks" in found else ():
         title = f"cpu_us_{depth}"
         bench.add(f"tier-cold-get-{depth}", f"µs of server CPU for a GET of any key, by {depth}, of Kvrocks'", {"norn": ours[title]},
-                  ours[title] / found["kvrocks"][title], target, found)
+                  found["kvrocks"][title], target, found)

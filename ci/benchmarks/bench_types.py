@@ -85,7 +85,7 @@ def memory(bench, wanted, server_cores):
             bench.say(f"{name}-{what}: " + ", ".join(f"{kind} {value:.1f} B" for kind, value in figures[what].items()))
             if f"{name}-{what}" in wanted:
                 bench.add(f"{name}-{what}", f"{label} a {unit}, {count:,}", figures[what],
-                          figures[what]["norn"] / figures[what]["redis"], MEMORY_TARGET)
+                          figures[what]["redis"], MEMORY_TARGET)
 
 
 @contextlib.contextmanager
@@ -134,10 +134,9 @@ def compare_cpu(bench, name, servers, target, turns, *load, base="redis"):
                 rates[kind].append(rate)
                 own[kind] += server.own_ns() - own_before
     figures = {kind: statistics.median(values) for kind, values in samples.items()}
-    # Of neighbours: the machine's speed changes from second to second.
-    ratio, rate_ratio = (statistics.median(ours / theirs for ours, theirs in zip(of["norn"], of[base])) for of in (samples, rates))
+    rate_ratio = statistics.median(rates["norn"]) / statistics.median(rates[base])
     own_ratio = own["norn"] / max(own[base], 1)
-    bench.say(f"{name}: " + ", ".join(f"{kind} {ns:.0f} ns" for kind, ns in figures.items()) + f", {ratio:.2f}x; "
+    bench.say(f"{name}: " + ", ".join(f"{kind} {ns:.0f} ns" for kind, ns in figures.items()) + "; "
               f"without the kernel's part {own_ratio:.2f}x; {rate_ratio:.2f}x the rate")
-    bench.add(name, "ns of server CPU a command", figures, ratio, target,
+    bench.add(name, "ns of server CPU a command", figures, figures[base], target,
               {"samples": samples, "own_ratio": own_ratio, "rate_ratio": rate_ratio, "command": load[0]})

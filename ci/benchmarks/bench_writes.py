@@ -66,8 +66,7 @@ def _archived(bench: Any, turns: int, server_cores: set[int], load_cores: set[in
         spent = [[server.benchmark(["-t", "set", "-d", "100"], requests, 1, KEYS, load_cores)[0] for server in (plain, archived)]
                  for _ in range(turns)]
     bench.add("set-archived", "ns a SET of 100 bytes with archive-url; the ratio is to one without",
-              {"norn": statistics.median(on for _, on in spent)}, statistics.median(on / off for off, on in spent), ARCHIVED_TARGET,
-              {"without_ns": statistics.median(off for off, _ in spent)})
+              {"norn": statistics.median(on for _, on in spent)}, statistics.median(off for off, _ in spent), ARCHIVED_TARGET)
 
 
 def _profile(pid: int, work: Callable[[], float]) -> tuple[float, list[str]]:
@@ -102,8 +101,8 @@ def _serial_share(bench: Any, cores: set[int]) -> None:
     writes = sum(FILE_WRITE_FRAME in sample for sample in serial) / len(samples)
     share = len(serial) / len(samples) - writes
     bench.say(f"executor-0-share: {share:.3f} of {spent:.0f} ns, and {writes:.3f} in short writes to the log; {len(samples)} samples")
-    bench.add("executor-0-share", "ns a SET that only executor 0 can do; the ratio is to the whole SET", {"norn": share * spent}, share,
-              SERIAL_TARGET, {"whole_ns": spent, "short_writes_share": writes, "samples": len(samples)})
+    bench.add("executor-0-share", "ns a SET that only executor 0 can do; the ratio is to the whole SET", {"norn": share * spent}, spent,
+              SERIAL_TARGET, {"short_writes_share": writes, "samples": len(samples)})
 
 
 def run(bench: Any, wanted: set[str], server_cores: set[int], load_cores: set[int]) -> None:

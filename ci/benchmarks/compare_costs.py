@@ -1,16 +1,17 @@
-"""The rows of ci/compare about single servers: CPU time and resident memory."""
+"""The rows of ci/compare about single servers with equal settings: CPU time and resident memory."""
 
 import contextlib
 import functools
 import os
 from collections.abc import Callable, Iterator
-from typing import NamedTuple
 
 import bench_compression
 import bench_thread_cost
 import bench_wide
 from bench_server import Server
-from compare_defaults import Defaults, config_of
+from bench_writes import LOGGED
+from compare_defaults import PLAIN_OPTIONS, Defaults, undisturbed
+from compare_tables import Row
 
 import records
 
@@ -19,15 +20,12 @@ KEYS, RECORDS = 1_000_000, 200_000
 TURNS, QUICK_TURNS, QUICK_DIVISOR = 11, 3, 10
 
 
-class Row(NamedTuple):
-    title: str
-    unit: str
-    samples: dict[str, list[float]]  # by server
-    is_cost: bool = True  # the table shows a ratio; otherwise ranges
-
-
 def _once(title: str, unit: str, servers: list[Server], measure: Callable[[Server], float]) -> Row:
     return Row(title, unit, {server.kind: [measure(server)] for server in servers})
+
+
+def _for_readme(row: Row) -> Row:
+    return row._replace(in_readme=True)
 
 
 def _bytes_per_key(keys: int, server: Server) -> float:
@@ -43,11 +41,13 @@ class Costs:
 
     def cpu(self) -> Iterator[Row]:
         keys = KEYS // self._divisor
-        with self._servers() as servers:
-            for server in servers:
-                server.load(0, keys)
-            for test in ("get", "set"):
-                yield self._benchmark(f"a {test.upper()} in pipelines of 16", servers, bench_wide.Kind(["-t", test], 80_000, 16, keys))
+        for has_aof in (False, True):
+            with self._servers(options=LOGGED if has_aof else None) as servers:
+                for server in servers:
+                    server.load(0, keys)
+                for test in ("set",) if has_aof else ("get", "set"):
+                    what = f"a {test.upper()} in pipelines of 16{', with an AOF' if has_aof else ''}"
+                    yield _for_readme(self._benchmark(what, servers, bench_wide.Kind(["-t", test], 80_000, 16, keys)))
         with self._servers() as servers:
             batches = bench_thread_cost.batches_of(bench_thread_cost.WORK["multi2"])[::self._divisor]
 
@@ -61,7 +61,8 @@ class Costs:
         keys = KEYS // self._divisor
         with self._servers() as servers:
             yield _once("memory of an empty server", "MiB", servers, lambda server: server.settled_rss_bytes() / 2**20)
-            yield _once(f"memory of a key of 16 bytes with a value of 16, of {keys:,}", "bytes", servers, functools.partial(_bytes_per_key, keys))
+            yield _for_readme(_once(f"memory of a key of 16 bytes with a value of 16, of {keys:,}", "bytes", servers,
+                                    functools.partial(_bytes_per_key, keys)))
 
     def records(self) -> Iterator[Row]:
         values = records.draw(records.account, RECORDS // self._divisor)
@@ -73,23 +74,13 @@ class Costs:
                 yield self._in_turns(f"a pipelined SET of {what}", servers, functools.partial(bench_compression.set_ns, values[:len(values) // 16]))
 
     @contextlib.contextmanager
-    def _servers(self, norn_options: dict[str, str] | None = None) -> Iterator[list[Server]]:
-        """New servers, for less than the minute after which the default `save` takes a snapshot: Valkey's child would not be counted."""
+    def _servers(self, norn_options: dict[str, str] | None = None, options: dict[str, str] | None = None) -> Iterator[list[Server]]:
+        """Yields new servers, which have no AOF unless `options` says so."""
+        ours = {**PLAIN_OPTIONS, "threads": str(THREADS), **(norn_options or {})}
         with contextlib.ExitStack() as stack:
-            servers = []
-            for kind, defaults in self._programs.items():
-                options = {"threads": str(THREADS), **(norn_options or {})} if kind == "norn" else {}
-                servers.append(Server(defaults.path, kind, self._cores, flags=defaults.flags | options))
-                stack.callback(servers[-1].kill)
-                with servers[-1].connect() as connection:
-                    defaults.check(config_of(connection), [*options, "io-threads"] if options else [])  # norn's alias of `threads`
-            yield servers
-            for server in servers:
-                info = server.info("all")
-                for field in ("keyspace_misses", "total_error_replies", "rdb_saves", "rdb_bgsave_in_progress"):
-                    if info[field] != "0":
-                        raise SystemExit(f"compare: the measurement of {server.kind} is invalid: INFO has {field}:{info[field]}"
-                                         + ("; it took over a minute, so the machine is too busy" if field.startswith("rdb") else ""))
+            servers = [defaults.start(stack, kind, (ours if kind == "norn" else {}) | (options or {})) for kind, defaults in self._programs.items()]
+            with undisturbed(servers):
+                yield servers
 
     def _benchmark(self, what: str, servers: list[Server], kind: bench_wide.Kind) -> Row:
         requests = kind.requests // self._divisor

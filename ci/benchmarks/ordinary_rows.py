@@ -1,7 +1,7 @@
 """The ordinary case, for ci/compare and ci/bench: connections that stay open, no pipelines, a full cache, and both event loops.
 
 CPU time is that of the server's whole process. The clients share a core with the server, and 16 requests arrive for each wake-up.
-For latency the clients poll on a core of their own, and requests arrive at random times with a fixed mean rate. Snapshots are off.
+For latency the clients poll on a core of their own, and requests arrive at random times with a fixed mean rate. Snapshots and the AOF are off.
 """
 
 import contextlib
@@ -17,9 +17,10 @@ from concurrent.futures import ThreadPoolExecutor
 from typing import Any, NamedTuple
 
 from bench_server import CHUNK, IdleConnections, Server
+from compare_tables import Row
 from ordinary_clients import Clients, Request
 from ordinary_servers import Servers, Setup, has_io_uring, placed
-from ordinary_turns import alternate, median_ratio, percentile
+from ordinary_turns import alternate, percentile
 from wire import encode
 
 CLIENTS, BATCH, SUBSCRIBERS = 50, 16, 16
@@ -40,11 +41,7 @@ class Size(NamedTuple):
 FULL, QUICK = Size(1_000_000, 3000, 41, 9), Size(100_000, 500, 7, 3)
 
 
-class Result(NamedTuple):
-    suffix: str  # of the row's name, where a case has several results
-    title: str
-    unit: str
-    samples: dict[str, list[float]]  # by server, one for each turn
+Rows = dict[str, Row]  # of one case, by the suffix of their names
 
 
 def _connect(stack: contextlib.ExitStack, server: Server, count: int) -> Clients:
@@ -75,12 +72,22 @@ def _set_template(value: bytes) -> bytes:
     return b"*3\r\n$3\r\nSET\r\n$16\r\nkey:%%012d\r\n$%d\r\n%s\r\n" % (len(value), value)
 
 
-def _get(stack: contextlib.ExitStack, server: Server, size: Size) -> Callable[[], int]:
+def sets(keys: int) -> Iterator[Request]:
+    return _on_random_keys(_set_template(VALUE), 1, keys)
+
+
+def get_load(stack: contextlib.ExitStack, server: Server, size: Size) -> Callable[[], int]:
     return functools.partial(_batches, _connect(stack, server, CLIENTS), _gets(size.keys))
 
 
-def _set(stack: contextlib.ExitStack, server: Server, size: Size) -> Callable[[], int]:
-    return functools.partial(_batches, _connect(stack, server, CLIENTS), _on_random_keys(_set_template(VALUE), 1, size.keys))
+def set_load(stack: contextlib.ExitStack, server: Server, size: Size) -> Callable[[], int]:
+    return functools.partial(_batches, _connect(stack, server, CLIENTS), sets(size.keys))
+
+
+def pipelined_set_load(stack: contextlib.ExitStack, server: Server, size: Size) -> Callable[[], int]:
+    clients, singles, depth = _connect(stack, server, CLIENTS), sets(size.keys), 16
+    requests = (Request(b"".join(single.data for single in itertools.islice(singles, depth)), depth) for _ in itertools.count())
+    return lambda: _batches(clients, requests, 8) * depth
 
 
 _unused_keys = itertools.count()
@@ -125,32 +132,33 @@ def _rate_limiter(stack: contextlib.ExitStack, server: Server, _: Size) -> Calla
 
 
 def _cpu_us(server: Server, turn: Callable[[], int]) -> float:
-    before = server.cpu_ns()
+    before = sum(member.cpu_ns() for member in server.group)
     operations = turn()
     time.sleep(0.001)  # lets the server finish the work that follows its last reply
-    return float(server.cpu_ns() - before) / operations / 1000
+    return float(sum(member.settled_cpu_ns() for member in server.group) - before) / operations / 1000
 
 
-def _cpu(what: str, load: Load, servers: list[Server], size: Size) -> list[Result]:
+def cpu_rows(what: str, load: Load, servers: list[Server], size: Size) -> Rows:
     with contextlib.ExitStack() as stack, placed(servers, share_core=True):
         turns = {server.kind: functools.partial(_cpu_us, server, load(stack, server, size)) for server in servers}
         samples = alternate(turns, size.cpu_turns, WARM_UP_S)
-    return [Result("", f"CPU time of {what}", "µs", samples)]
+    return {"": Row(f"CPU time of {what}", "µs", samples)}
 
 
-def _latency(servers: list[Server], size: Size) -> list[Result]:
+def latency_rows(what: str, requests_of: Callable[[int], Iterator[Request]], servers: list[Server], size: Size) -> Rows:
     def turn(clients: Clients, requests: Iterator[Request], draw: random.Random) -> list[float]:
         times = itertools.accumulate(draw.expovariate(RATE) for _ in range(int(RATE * LATENCY_TURN_S)))
         return clients.send_on_schedule(list(zip(times, requests)))
     with contextlib.ExitStack() as stack, placed(servers, share_core=False):
-        turns = {server.kind: functools.partial(turn, _connect(stack, server, CLIENTS), _gets(size.keys), random.Random(1)) for server in servers}
+        turns = {server.kind: functools.partial(turn, _connect(stack, server, CLIENTS), requests_of(size.keys), random.Random(1))
+                 for server in servers}
         latencies = alternate(turns, size.latency_turns, WARM_UP_S)
-    return [Result(f"-p{percent}", f"{name} latency of {RATE:,} GETs a second", "µs",
-                   {kind: [percentile(one, percent) * 1e6 for one in of_turns] for kind, of_turns in latencies.items()})
-            for name, percent in (("median", 50), ("99th percentile of the", 99))]
+    return {f"-p{percent}": Row(f"{name} latency of {RATE:,} {what} a second", "µs",
+                                {kind: [percentile(one, percent) * 1e6 for one in of_turns] for kind, of_turns in latencies.items()})
+            for name, percent in (("median", 50), ("99th percentile of the", 99))}
 
 
-def _idle_memory(servers: list[Server], size: Size) -> list[Result]:
+def _idle_memory(servers: list[Server], size: Size) -> Rows:
     def bytes_per_client(server: Server) -> list[float]:
         empty = server.settled_rss_bytes()
         with contextlib.closing(IdleConnections(server.port, size.idle_clients)):
@@ -160,7 +168,7 @@ def _idle_memory(servers: list[Server], size: Size) -> list[Result]:
     resource.setrlimit(resource.RLIMIT_NOFILE, (hard, hard))
     with ThreadPoolExecutor(len(servers)) as pool:
         samples = dict(zip((server.kind for server in servers), pool.map(bytes_per_client, servers)))
-    return [Result("", f"memory of an idle client, of {size.idle_clients:,}", "bytes", samples)]
+    return {"": Row(f"memory of an idle client, of {size.idle_clients:,}", "bytes", samples)}
 
 
 def _load_keys(size: Size, server: Server) -> None:
@@ -180,13 +188,13 @@ def _stay_empty(_size: Size, _server: Server) -> None:
 
 class Case(NamedTuple):
     setup: Setup
-    measure: Callable[[list[Server], Size], list[Result]]
+    measure: Callable[[list[Server], Size], Rows]
     ratio_max: float  # the target of ci/bench
     with_limit: bool = False
 
 
 def _cpu_case(what: str, load: Load, setup: Setup, ratio_max: float, with_limit: bool = False) -> Case:
-    return Case(setup, functools.partial(_cpu, what, load), ratio_max, with_limit)
+    return Case(setup, functools.partial(cpu_rows, what, load), ratio_max, with_limit)
 
 
 LOOPS = {"io_uring": 0.82, "epoll": 0.98}  # with the target for a request's CPU time
@@ -194,9 +202,9 @@ FULL_SET = "a SET at `maxmemory`"
 # Each group has its own servers: how they are filled, and the cases by name.
 GROUPS: list[tuple[Callable[[Size, Server], None], dict[str, Case]]] = [
     (_load_keys, {
-        **{f"get-{loop}-{threads}": _cpu_case("a GET", _get, Setup(threads, loop), target, True) for threads in (2, 16) for loop, target in LOOPS.items()},
-        **{f"set-{loop}-16": _cpu_case("a SET", _set, Setup(16, loop), target) for loop, target in LOOPS.items()},
-        **{f"latency-{loop}": Case(Setup(16, loop), _latency, 1.0, True) for loop in LOOPS}}),
+        **{f"get-{loop}-{threads}": _cpu_case("a GET", get_load, Setup(threads, loop), target, True) for threads in (2, 16) for loop, target in LOOPS.items()},
+        **{f"set-{loop}-16": _cpu_case("a SET", set_load, Setup(16, loop), target) for loop, target in LOOPS.items()},
+        **{f"latency-{loop}": Case(Setup(16, loop), functools.partial(latency_rows, "GETs", _gets), 1.0, True) for loop in LOOPS}}),
     (_fill_cache, {
         **{f"full-{threads}": _cpu_case(FULL_SET, _evicting_set, Setup(threads), 0.8) for threads in (1, 2, 16)},
         "full-epoll-16": _cpu_case(FULL_SET, _evicting_set, Setup(16, "epoll"), 1.0),
@@ -209,10 +217,11 @@ GROUPS: list[tuple[Callable[[Size, Server], None], dict[str, Case]]] = [
 ]
 CASES = [name for _, cases in GROUPS for name in cases]
 ROWS = ["ordinary", *(f"ordinary-{name}" for name in CASES)]
+IN_README = ("get-epoll-16", "get-io_uring-16", "latency-epoll-p50", "full-epoll-16")
 
 
-def measure(programs: dict[str, str], quick: bool, wanted: Collection[str]) -> Iterator[tuple[str, Case, Result]]:
-    """Yields the results of the `wanted` cases, each with its name. programs: paths by name, with "norn" among them."""
+def measure(programs: dict[str, str], quick: bool, wanted: Collection[str]) -> Iterator[tuple[str, Case, Row]]:
+    """Yields the rows of the `wanted` cases, each with its name. programs: paths by name, with "norn" among them."""
     size, io_uring = QUICK if quick else FULL, has_io_uring(programs["norn"])
     for fill, cases in GROUPS:
         with Servers(programs, functools.partial(fill, size)) as servers:
@@ -222,8 +231,8 @@ def measure(programs: dict[str, str], quick: bool, wanted: Collection[str]) -> I
                 if case.setup.event_loop == "io_uring" and not io_uring:
                     print(f"{name}: left out; io_uring is not available", file=sys.stderr)
                     continue
-                for result in case.measure(servers.of(case.setup, case.with_limit), size):
-                    yield name + result.suffix, case, result._replace(title=f"{result.title}; {case.setup}")
+                for suffix, row in case.measure(servers.of(case.setup, case.with_limit), size).items():
+                    yield name + suffix, case, row._replace(title=f"{row.title}; {case.setup}", in_readme=name + suffix in IN_README)
 
 
 def run(bench: Any, wanted: Collection[str]) -> None:
@@ -231,8 +240,7 @@ def run(bench: Any, wanted: Collection[str]) -> None:
     cases = [name for name in CASES if "ordinary" in wanted or f"ordinary-{name}" in wanted]
     if not cases:
         return
-    for name, case, result in measure(bench.contestants, bench.quick, cases):
-        figures = {kind: statistics.median(samples) for kind, samples in result.samples.items()}
-        ratio = median_ratio(result.samples["norn"], result.samples["redis"])
-        bench.say(f"ordinary-{name}: {ratio:.2f}")
-        bench.add(f"ordinary-{name}", f"{result.unit}: {result.title}", figures, ratio, case.ratio_max, {"samples": result.samples})
+    for name, case, row in measure(bench.contestants, bench.quick, cases):
+        figures = {kind: statistics.median(samples) for kind, samples in row.samples.items()}
+        bench.say(f"ordinary-{name}: " + ", ".join(f"{kind} {figure:.1f}" for kind, figure in figures.items()))
+        bench.add(f"ordinary-{name}", f"{row.unit}: {row.title}", figures, figures["redis"], case.ratio_max, {"samples": row.samples})

@@ -2,7 +2,6 @@
 
 import contextlib
 import functools
-import itertools
 import os
 import subprocess
 from collections.abc import Callable, Iterator
@@ -10,9 +9,8 @@ from typing import NamedTuple
 
 from bench_server import Server  # first: it adds ci/process to the path
 
+from compare_tables import LIMIT
 from harness import ROOT, is_norn
-
-LIMIT = "limit"  # the name of the do-nothing server in tables and JSON
 
 
 class Setup(NamedTuple):
@@ -26,11 +24,11 @@ class Setup(NamedTuple):
 
 @functools.cache
 def _null_server() -> str:
-    """Compiles the do-nothing server, which takes about a second, and returns its path."""
-    path = os.path.join(ROOT, "build", "null_server")
-    os.makedirs(os.path.dirname(path), exist_ok=True)
-    subprocess.run([os.environ.get("CXX", "c++"), "-std=c++23", "-O2", "-Wall", "-Wextra", "-o", path,
-                    os.path.join(ROOT, "ci", "benchmarks", "null_server.cc"), "-luring"], check=True)
+    """Returns the path of the do-nothing server. Compiles it if it is missing or older than its source, which takes about a second."""
+    path, source = os.path.join(ROOT, "build", "null_server"), os.path.join(ROOT, "ci", "benchmarks", "null_server.cc")
+    if not os.path.exists(path) or os.path.getmtime(path) < os.path.getmtime(source):
+        os.makedirs(os.path.dirname(path), exist_ok=True)
+        subprocess.run([os.environ.get("CXX", "c++"), "-std=c++23", "-O2", "-Wall", "-Wextra", "-o", path, source, "-luring"], check=True)
     return path
 
 
@@ -81,7 +79,7 @@ def placed(servers: list[Server], share_core: bool) -> Iterator[None]:
     if len(cores) < 2 and not share_core:
         raise SystemExit("measuring latency needs two cores")
     own = {max(cores)}
-    threads = [int(name) for name in itertools.chain.from_iterable(os.listdir(f"/proc/{server.pid}/task") for server in servers)]
+    threads = [int(name) for server in servers for member in server.group for name in os.listdir(f"/proc/{member.pid}/task")]
     try:
         for thread in [0, *threads]:
             _place(thread, own if share_core or thread == 0 else cores - own, os.SCHED_BATCH if share_core else policy)

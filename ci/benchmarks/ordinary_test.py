@@ -7,12 +7,12 @@ import threading
 import time
 import unittest
 
-import compare_run
-from compare_costs import Row
-from harness import HOST, free_port
 from ordinary_clients import Clients, Request
-from ordinary_servers import LIMIT, Servers, Setup
-from ordinary_turns import alternate, median_ratio, percentile
+from ordinary_servers import Servers, Setup
+from ordinary_turns import alternate, percentile
+
+# isort: split
+from harness import HOST, free_port
 
 GET = Request(b"GET key\r\n", 2)
 HIT = b"$1\r\nv\r\n"
@@ -27,20 +27,9 @@ class TurnsTest(unittest.TestCase):
         (first,) = alternate({"a": itertools.count().__next__}, 1, 0.05)["a"]
         self.assertGreater(first, 0)
 
-    def test_a_ratio_compares_samples_of_the_same_round(self):
-        self.assertEqual(median_ratio([1, 10, 90], [2, 100, 30]), 0.5)
-
     def test_a_percentile_is_one_of_the_values(self):
         values = list(range(200, 0, -1))
         self.assertEqual([percentile(values, 50), percentile(values, 99), percentile([7], 99)], [100, 198, 7])
-
-    def test_the_tables_ratio_is_the_quotient_of_its_figures(self):
-        row = Row("a GET", "µs", {"norn": [1.0, 10.0, 90.0], "baseline": [2.0, 100.0, 40.0]})
-        self.assertEqual(compare_run.table_line(row, "baseline"), "| a GET | 10.0 µs | 40.0 µs | 0.25 |")
-
-    def test_the_table_shows_the_limit_relative_to_the_other_server(self):
-        row = Row("a GET", "µs", {"norn": [6.0], "baseline": [8.0], LIMIT: [4.0]})
-        self.assertEqual(compare_run.ordinary_line(row, "baseline"), "| a GET | 6.00 µs | 8.00 µs | 0.75 | 0.50 |")
 
 
 class ClientsTest(unittest.TestCase):

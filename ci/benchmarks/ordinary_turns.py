@@ -1,7 +1,6 @@
 """Measures servers in short alternating turns, so that a change in the machine's speed affects all of them alike."""
 
 import math
-import statistics
 import time
 from collections.abc import Callable, Mapping, Sequence
 from typing import TypeVar
@@ -20,11 +19,6 @@ def alternate(turns: Mapping[str, Callable[[], T]], count: int, warm_up_s: float
         for name in list(turns)[::-1 if number % 2 else 1]:
             results[name].append(turns[name]())
     return results
-
-
-def median_ratio(ours: Sequence[float], theirs: Sequence[float]) -> float:
-    """Returns the median of the ratios of the samples of the same round."""
-    return statistics.median(a / b for a, b in zip(ours, theirs, strict=True))
 
 
 def percentile(values: Sequence[float], percent: int) -> float:

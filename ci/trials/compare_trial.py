@@ -1,7 +1,8 @@
-"""One fault of `ci/compare` on a new cluster of three primaries with a replica each. Prints its figures and a node's settings as JSON.
+"""One fault of `ci/compare` on new servers. Prints its figures and a node's settings as JSON.
 
-Usage, within the namespaces of durability_hosts.UNSHARE: compare_trial.py SERVER FAULT REPLICATION SEED SETTINGS_JSON DIRECTORY
-FAULT is kill, silent or control. REPLICATION is async or sync.
+Usage, within the namespaces of durability_hosts.UNSHARE: compare_trial.py SERVER FAULT ACKNOWLEDGEMENT SEED SETTINGS_JSON DIRECTORY
+FAULT is kill, silent or partition, on three primaries with a replica each; or restart, on a lone server.
+ACKNOWLEDGEMENT is reply, or wait if a write counts only once WAIT 1 has confirmed it.
 """
 
 import contextlib
@@ -11,31 +12,44 @@ import sys
 import time
 
 from durability_hosts import Host, make_bridge
-from failover_run import WRITE_EVERY_S, Cluster, Layout, Writer, longest_outage
-from harness import is_norn, wait_for
+from failover_run import WRITE_EVERY_S, Cluster, Layout, Writer, command_line, longest_outage
+from harness import wait_for
 
 CLIENTS = 4  # of each node of the shard that fails; the other primaries have one
-CONTROL_WRITES = 100
+LONE_WRITES = 1000
 STEADY_S = 2  # of writes before the fault and after the recovery
+REPLY_S = 8  # longer than a node holds a reply, so that late acknowledgements count
 
 
 def count(writers: list[Writer]) -> int:
     return sum(len(writer.acknowledged) for writer in writers)
 
 
-def strike(primary: Host, fault: str) -> None:
+def halt(writers: list[Writer]) -> None:
+    if not all(writer.is_alive() for writer in writers):
+        raise SystemExit("a client ended early")
+    for writer in writers:
+        writer.halt.set()
+    for writer in writers:
+        writer.join()
+
+
+def strike(primary: Host, others: list[Host], fault: str) -> None:
+    if fault == "partition":
+        primary.cut_from(others)
+        return
     (primary.kill if fault == "kill" else primary.power_off)()
     with contextlib.suppress(ConnectionRefusedError if fault == "kill" else TimeoutError):
         primary.ask("PING")
         raise SystemExit("the primary still answers")
 
 
-def measure(cluster: Cluster, fault: str, waits: bool, seed: int) -> dict[str, float]:
+def fail_over(cluster: Cluster, fault: str, waits: bool, seed: int) -> dict[str, float]:
     shard = seed % len(cluster.shards)
     primary, replica = cluster.shards[shard]
-    old = [Writer(primary, cluster.keys[shard], waits) for _ in range(CLIENTS)]
-    new = [Writer(replica, cluster.keys[shard]) for _ in range(CLIENTS)]  # once promoted, it has no replica to wait for
-    by_shard = [old + new if primary in nodes else [Writer(nodes[0], key, waits)] for nodes, key in zip(cluster.shards, cluster.keys)]
+    old = [Writer(primary, cluster.keys[shard], waits, REPLY_S) for _ in range(CLIENTS)]
+    new = [Writer(replica, cluster.keys[shard], False, REPLY_S) for _ in range(CLIENTS)]  # once promoted, it has no replica to wait for
+    by_shard = [old + new if primary in nodes else [Writer(nodes[0], key, waits, REPLY_S)] for nodes, key in zip(cluster.shards, cluster.keys)]
     writers = [writer for group in by_shard for writer in group]
     for writer in writers:
         writer.start()
@@ -46,44 +60,60 @@ def measure(cluster: Cluster, fault: str, waits: bool, seed: int) -> dict[str, f
     if count(new):
         raise SystemExit("the replica took writes before the fault")
     cluster.nodes.remove(primary)
-    cluster.shards[shard].remove(primary)
-    if fault == "control":
-        primary.cut_from(cluster.nodes)
-        replicated_max = count(old) + CLIENTS  # each client may have a reply in flight
-        wait_for(lambda: count(old) >= replicated_max + CONTROL_WRITES, "writes on the isolated primary")
     began = time.monotonic()
-    strike(primary, fault)
-    wait_for(lambda: count(new), "writes on the promoted replica", 8 * cluster.layout.timeout_s)
+    strike(primary, cluster.nodes, fault)
+    replicated_max = count(old) + CLIENTS  # each client may have a reply in flight
+    wait_for(lambda: count(new), "writes on the promoted replica", max(60, 8 * cluster.layout.timeout_s))
     cluster.await_health()
     time.sleep(STEADY_S)
     end = time.monotonic()
-    for writer in writers:
-        if not writer.is_alive():
-            raise SystemExit("a client ended early")
-        writer.halt.set()
-        writer.join()
+    halt(writers)
     outage_s = longest_outage(([at for writer in group for at in writer.acknowledged.values() if at > began - STEADY_S] for group in by_shard), end)
-    if not outage_s or max(at for writer in old for at in writer.acknowledged.values()) < began - 1:
+    # A primary that is cut off may acknowledge writes until its successor does.
+    if outage_s is None or (not outage_s and fault != "partition") or max(at for writer in old for at in writer.acknowledged.values()) < began - 1:
         raise SystemExit("no outage was measured: the writes stopped before the fault, never stopped, or stopped again")
+    if fault == "partition":
+        primary.cut_from([])
+        wait_for(lambda: primary.info("INFO", "replication").get("role") == "slave", "the old primary to follow its successor", 60)
+    else:
+        cluster.shards[shard].remove(primary)
     lost = cluster.lost(writers)
-    if fault == "control" and not CONTROL_WRITES <= lost < count(old):
-        raise SystemExit(f"counted {lost} lost writes; expected at least {CONTROL_WRITES}, and fewer than {count(old)}")
+    if not count(old) - replicated_max <= lost < count(old):
+        raise SystemExit(f"counted {lost} lost writes; expected at least {count(old) - replicated_max}, and fewer than {count(old)}")
     return {"outage_s": outage_s, "lost": lost, "acknowledged_by_failed_primary": count(old), "pace": pace}
 
 
+def restart(host: Host) -> dict[str, float]:
+    """Kills a lone server right after its last acknowledgement, and starts it again on its files."""
+    for member in range(LONE_WRITES):
+        if host.ask("SADD", "set", str(member)) != 1:
+            raise SystemExit("the server refused a write")
+        time.sleep(WRITE_EVERY_S / CLIENTS * (member < LONE_WRITES - 1))
+    host.kill()
+    host.start_if_down()
+    wait_for(lambda: isinstance(host.ask("SCARD", "set"), int), "the restart")
+    return {"lost": LONE_WRITES - host.ask("SCARD", "set")}
+
+
+def config_of(host: Host) -> list[str]:
+    return [word.decode() for word in host.ask("CONFIG", "GET", "*")]
+
+
 def main() -> None:
-    server, fault, replication, seed, settings_json, directory = sys.argv[1:]
+    server, fault, acknowledgement, seed, settings_json, directory = sys.argv[1:]
     settings = json.loads(settings_json)
     make_bridge()
     # The servers and mounts end with this process, which is the first of its namespace.
-    cluster = Cluster(server, Layout(fault, ("ad", "be", "cf"), settings, int(settings["cluster-node-timeout"]) // 1000), directory)
+    if fault == "restart":
+        host = Host(1, directory, command_line(server, settings), remounts=False)
+        wait_for(lambda: host.ask("PING") == "PONG", "the start")
+        print(json.dumps({"config": config_of(host), **restart(host)}))
+        return
+    cluster = Cluster(server, Layout(fault, ("ad", "be", "cf"), settings, int(settings["cluster-node-timeout"]) // 1000), directory, {})
     cluster.form()
-    if replication == "sync" and is_norn(server):
+    if cluster.nodes[0].ask("CONFIG", "GET", "target-sync-replicas")[1:] == [b"1"]:
         cluster.await_all(lambda node: node.info("INFO", "replication").get("sync_replicas") == "1", "the in-sync sets")
-    config = [word.decode() for word in cluster.nodes[0].ask("CONFIG", "GET", "*")]
-    print(json.dumps({**measure(cluster, fault, replication == "sync" and not is_norn(server), int(seed)), "config": config}))
-    for node in cluster.nodes:
-        node.kill()
+    print(json.dumps({"config": config_of(cluster.nodes[0]), **fail_over(cluster, fault, acknowledgement == "wait", int(seed))}))
 
 
 if __name__ == "__main__":

@@ -58,11 +58,12 @@ LAYOUTS = {
 
 
 class Writer(threading.Thread):
-    """Adds new members to its shard's set on one node, whatever that node's role is. waits: a write counts only if WAIT 1 confirms it."""
+    """Adds new members to its shard's set on one node, whatever that node's role is. waits: a write counts only if WAIT 1 confirms it.
+    A reply that takes longer than reply_s does not count."""
 
-    def __init__(self, node: Host, key: str, waits: bool = False) -> None:
+    def __init__(self, node: Host, key: str, waits: bool = False, reply_s: float = 0.25) -> None:
         super().__init__(daemon=True)
-        self.node, self.key, self.waits, self.halt = node, key, waits, threading.Event()
+        self.node, self.key, self.waits, self.reply_s, self.halt = node, key, waits, reply_s, threading.Event()
         self.acknowledged: dict[bytes, float] = {}  # when
 
     def run(self) -> None:
@@ -70,7 +71,7 @@ class Writer(threading.Thread):
         while not self.halt.wait(WRITE_EVERY_S):
             member = f"{self.node.name}:{time.monotonic_ns()}".encode()
             try:
-                wire = wire or Wire((self.node.ip, PORT), 0.25)
+                wire = wire or Wire((self.node.ip, PORT), self.reply_s)
                 if wire.run("SADD", self.key, member) == 1 and (not self.waits or wire.run("WAIT", 1, 0) == 1):
                     self.acknowledged[member] = time.monotonic()
             except (OSError, WireError):
@@ -97,10 +98,13 @@ def longest_outage(times_by_shard: Iterable[Sequence[float]], end: float) -> Opt
 NORN_OPTIONS = {"threads": "1", "target-sync-replicas": "0"}  # asynchronous like Valkey, unless a layout says otherwise
 
 
+def command_line(server: str, options: dict[str, str]) -> list[str]:
+    return [server] + [word for name, value in {"protected-mode": "no", **options}.items() for word in (f"--{name}", value)]
+
+
 class Cluster:
-    def __init__(self, server: str, layout: Layout, folder: str) -> None:
-        options = {"cluster-enabled": "yes", "protected-mode": "no", **(NORN_OPTIONS if is_norn(server) else {}), **layout.options()}
-        argv = [server] + [word for name, value in options.items() for word in (f"--{name}", value)]
+    def __init__(self, server: str, layout: Layout, folder: str, norn_options: dict[str, str] = NORN_OPTIONS) -> None:
+        argv = command_line(server, {"cluster-enabled": "yes", **(norn_options if is_norn(server) else {}), **layout.options()})
         numbers = iter(range(1, 100))
         self.layout = layout
         self.muted: list[Host] = []
