@@ -28,13 +28,6 @@ class Guides(GuideCase):
         directories = dict.fromkeys(("/etc/norn", "/var/lib/norn", "/var/log/norn", "/(etc|var/lib|var/log)/norn"), "NODE_DIRECTORY")
         self.assertIn('"paid"', self.play("shard.md", replace=directories))
 
-    def test_synchronous_replication_goes_on_and_off(self):
-        reader = self.guide("guarantees.md")
-        reader.run(until="Switch it off")
-        self.assertEqual(ask(reader, 7001, "SET", "k", "v"), "OK")
-        self.assertEqual(ask(reader, 7002, "DBSIZE"), 1)
-        reader.finish()
-
     def test_a_cluster_grows_and_finishes_an_interrupted_move(self):
         self.assertEqual(self.play("cluster.md").count('"world"'), 2)
 

@@ -1,4 +1,4 @@
-"""cluster-secret and cluster-seeds between real processes: the steps of server/manual/security.md, strangers, and founding."""
+"""cluster-secret and cluster-seeds between real processes: the steps of server/manual/access.md, strangers, and founding."""
 
 import hashlib
 import hmac
@@ -16,7 +16,7 @@ SECRET = "a-secret-of-this-test"
 
 
 def manual_steps():
-    with open(os.path.join(ROOT, "server", "manual", "security.md"), encoding="utf-8") as file:
+    with open(os.path.join(ROOT, "server", "manual", "access.md"), encoding="utf-8") as file:
         return [line.strip() for line in file if re.match(r"(cat .* && )?redis-cli CONFIG SET cluster-secret", line)]
 
 

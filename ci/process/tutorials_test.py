@@ -21,6 +21,15 @@ INCIDENT = """
     until norn-server --status 127.0.0.1:7003; do sleep 1; done
     norn-server --status 127.0.0.1:7003 --bundle incident
 """
+IS_SYNCHRONOUS = """
+    until redis-cli -p 7001 INFO replication | grep ^sync_replicas:1; do sleep 0.2; done
+
+"""
+IS_ASYNCHRONOUS = """
+    until redis-cli -p 7001 INFO cluster | grep ^cluster_sync_off_by:target-sync-replicas; do sleep 0.2; done
+    until redis-cli -p 7001 SET order:1 paid | grep OK; do sleep 0.2; done
+    for port in 7001 7002 7003; do redis-cli -p $port SHUTDOWN NOW; done
+"""
 
 
 def read(*path: str) -> str:
@@ -49,6 +58,11 @@ class Tutorials(GuideCase):
         stop = "\n    for port in 7001 7002 7003; do redis-cli -p $port SHUTDOWN NOW; done\n"
         explain = without_figures(use_of_readme("norn-sim explain"))
         self.reader_of(shard + use_of_readme("norn-server --status") + INCIDENT + explain + stop).finish()
+
+    def test_synchronous_replication_is_switched_off_in_the_tutorials_shard(self) -> None:
+        # runs the commands of guarantees.md
+        shard = read(MANUAL, "tutorial.md").split("\n## Write\n")[0]
+        self.reader_of(shard + IS_SYNCHRONOUS + read(MANUAL, "guarantees.md") + IS_ASYNCHRONOUS).finish()
 
     def test_the_readme_sweeps_a_test_suite(self) -> None:
         sweep = use_of_readme("norn-sim serve --sweep").replace("--sweep", "--sweep --faults lose-write")  # sweep_test.py tries all faults
