@@ -2,11 +2,13 @@
 // The keys of a command that has many, in their order, each with what its lookup will read on its way from memory already: while one
 // key's miss is waited for, those of the next ones are too.
 
+#include <algorithm>
 #include <array>
 #include <cstddef>
 
 #include "engine/command/command.h"
 #include "engine/keyspace/db.h"
+#include "engine/structs/prefetch.h"
 
 namespace norn {
 
@@ -15,22 +17,30 @@ class KeysAhead {
   // The words from `first` on, each `step`-th.
   KeysAhead(const CommandContext& c, size_t first, size_t step) : c_(c), word_(first), step_(step) {
     while (begun_ < kAhead && word_ < c.count()) Begin();
+    for (size_t i = 1; i < std::min(begun_, kAhead / 2); ++i) PrefetchEntry(i);
   }
 
   // Requires: there is one.
   Key Next() {
-    if (next_ + kAhead / 2 < begun_) {
-      const Key& key = At(next_ + kAhead / 2);
-      c_.DbFor(key).PrefetchEntry(key);
-    }
+    if (next_ + kAhead / 2 < begun_) PrefetchEntry(next_ + kAhead / 2);
     const Key key = At(next_++);
     if (word_ < c_.count()) Begin();
     return key;
   }
 
- private:
+  // Prefetches the heads of the next keys' values that lie outside their entries.
+  void PrefetchValues() {
+    for (size_t i = next_ + kAhead / 2; i < begun_; ++i) PrefetchEntry(i);
+    for (size_t i = next_; i < begun_; ++i) {
+      const EntryRef found = c_.DbFor(At(i)).Peek(At(i));
+      if (found && found->encoding() == Encoding::kOutside) Prefetch(found->value().block());
+      if (found && found->encoding() == Encoding::kObject) Prefetch(found->object());
+    }
+  }
+
   static constexpr size_t kAhead = 16;
 
+ private:
   void Begin() {
     Key& key = At(begun_++);
     key = c_.KeyAt(word_);
@@ -39,6 +49,7 @@ class KeysAhead {
     db.PrefetchTable(key);
     db.PrefetchBucket(key);
   }
+  void PrefetchEntry(size_t number) { c_.DbFor(At(number)).PrefetchEntry(At(number)); }
   Key& At(size_t number) { return keys_[number % kAhead]; }
 
   const CommandContext& c_;

@@ -7,6 +7,7 @@
 #include "engine/base/cover.h"
 #include "engine/command/arguments.h"
 #include "engine/command/command_budget.h"
+#include "engine/command/keys_ahead.h"
 #include "engine/command/node_control.h"
 #include "engine/families/json/path_value.h"
 #include "engine/families/json/printed_value.h"
@@ -23,8 +24,10 @@ namespace {
 
 void Delete(CommandContext& c) {
   int64_t deleted = 0;
+  KeysAhead keys(c, 1, 1);
   for (size_t i = 1; i < c.count(); ++i) {
-    const Key key = c.KeyAt(i);
+    if (i % KeysAhead::kAhead == 1 && i + 1 < c.count()) keys.PrefetchValues();
+    const Key key = keys.Next();
     if (!c.DbFor(key).Erase(key, c.moment)) continue;
     ++deleted;
     c.Notify(config::kNotifyGeneric, "del", key.bytes);
@@ -35,8 +38,9 @@ void Delete(CommandContext& c) {
 // How many of the words from 1 on are keys that exist; one named twice counts twice.
 int64_t CountExisting(CommandContext& c, const Moment& moment) {
   int64_t existing = 0;
+  KeysAhead keys(c, 1, 1);
   for (size_t i = 1; i < c.count(); ++i) {
-    const Key key = c.KeyAt(i);
+    const Key key = keys.Next();
     if (c.DbFor(key).FindKey(key, moment)) ++existing;
   }
   return existing;
