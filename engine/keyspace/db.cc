@@ -589,7 +589,11 @@ void Db::Clear(Free when) {
   expire_walk_ = {};
   expiry_ = {};
   const bool snapshot_needs_it = old.tables.snapshot_running();
-  if (when == Free::kLater || snapshot_needs_it) keyspace_->reclaimer().Discard(std::move(old));
+  if (when == Free::kLater || snapshot_needs_it) {
+    keyspace_->reclaimer().Discard(std::move(old));
+  } else {
+    contents_.pool.ReuseSlabOf(old.pool);
+  }
 }
 
 size_t Db::CountInSlot(SlotId slot) const {

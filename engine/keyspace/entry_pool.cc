@@ -116,23 +116,36 @@ EntryPool::~EntryPool() {
   DropSome(SIZE_MAX);
 }
 
-EntryPool::EntryPool(EntryPool&& other) noexcept : EntryPool() {
-  std::swap(classes_, other.classes_);
-  std::swap(chunks_, other.chunks_);
-  std::swap(with_free_, other.with_free_);
-  std::swap(slab_count_, other.slab_count_);
-  std::swap(spare_, other.spare_);
-  std::swap(used_bytes_, other.used_bytes_);
-  std::swap(movable_, other.movable_);
-  std::swap(large_bytes_, other.large_bytes_);
-  std::swap(cut_bytes_, other.cut_bytes_);
-  std::swap(dirty_free_slabs_, other.dirty_free_slabs_);
-  std::swap(live_, other.live_);
-  std::swap(large_, other.large_);
-  std::swap(quarantine_, other.quarantine_);
-  std::swap(quarantine_next_, other.quarantine_next_);
-  std::swap(mixed_, other.mixed_);
-  std::swap(mixed_classes_, other.mixed_classes_);
+EntryPool::EntryPool(EntryPool&& other) noexcept
+    : classes_(other.classes_),
+      chunks_(std::exchange(other.chunks_, {})),
+      with_free_(std::exchange(other.with_free_, nullptr)),
+      slab_count_(std::exchange(other.slab_count_, 0)),
+      spare_(std::exchange(other.spare_, nullptr)),
+      used_bytes_(std::exchange(other.used_bytes_, 0)),
+      large_bytes_(std::exchange(other.large_bytes_, 0)),
+      cut_bytes_(std::exchange(other.cut_bytes_, 0)),
+      dirty_free_slabs_(std::exchange(other.dirty_free_slabs_, 0)),
+      live_(std::exchange(other.live_, 0)),
+      large_(std::exchange(other.large_, 0)),
+      quarantine_(kAsan ? kQuarantine : 0),
+      quarantine_next_(std::exchange(other.quarantine_next_, 0)),
+      movable_(std::exchange(other.movable_, {})),
+      mixed_(std::exchange(other.mixed_, {})),
+      mixed_classes_(other.mixed_classes_) {
+  other.classes_ = {};
+  other.mixed_classes_ = {};
+  quarantine_.swap(other.quarantine_);
+}
+
+void EntryPool::ReuseSlabOf(EntryPool& dropped) {
+  constexpr uint64_t kPageBytes = 4096;
+  CHECK(chunks_.empty());
+  Slab* const slab = dropped.mixed_.slabs;
+  if (dropped.slab_count_ != 1 || slab == nullptr || slab->bump_bytes > kPageBytes) return;
+  chunks_.swap(dropped.chunks_);
+  slab_count_ = std::exchange(dropped.slab_count_, 0);
+  spare_ = slab;
 }
 
 EntryPool::Slab* EntryPool::SlabOf(void* cell) {

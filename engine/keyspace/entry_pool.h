@@ -77,6 +77,10 @@ class EntryPool {
   // Frees about `slabs` slabs whatever lives in them; true when none is left. The pool takes no further Allocate or Free
   // until it answered true. Requires: no allocation above kCellBytesMax is live.
   bool DropSome(size_t slabs);
+  // Takes the only slab of `dropped` as its spare one, if at most a page of it was used. The cells
+  // in it stay readable until the next Allocate. Requires that this pool has no slab, and that
+  // `dropped` then frees no cell below kCellBytesMax.
+  void ReuseSlabOf(EntryPool& dropped);
   size_t LargeCount() const { return large_; }
 
   void CheckInvariants() const;  // for tests

@@ -86,6 +86,27 @@ TEST(EntryPool, MovedPoolKeepsItsCells) {
   other.Free(cell, 24);
 }
 
+TEST(EntryPool, ReusesTheSlabOfADroppedPoolWithFewCells) {
+  EntryPool dropped;
+  void* const first = dropped.Allocate(24);
+  dropped.Allocate(40);
+  EntryPool pool;
+  pool.ReuseSlabOf(dropped);
+  EXPECT_TRUE(dropped.DropSome(1));
+  pool.CheckInvariants();
+  EXPECT_EQ(pool.UsedBytes(), 0u);
+  EXPECT_EQ(pool.Allocate(64), first);
+  pool.CheckInvariants();
+}
+
+TEST(EntryPool, KeepsNoSlabOfWhichMoreThanAPageIsResident) {
+  EntryPool dropped;
+  for (int i = 0; i < 200; ++i) dropped.Allocate(24);
+  EntryPool pool;
+  pool.ReuseSlabOf(dropped);
+  EXPECT_EQ(pool.ReservedBytes(), 0u);
+}
+
 RC_GTEST_PROP(EntryPoolProperty, CellsNeverOverlap, (uint64_t seed)) {
   Prng prng(seed);
   EntryPool pool;

@@ -50,7 +50,12 @@ void Keyspace::SwapDb(DbIndex a, DbIndex b, const Moment& moment) {
     const Db* const db = FindDb(index);
     return db == nullptr || db->IsBlank();
   };
-  if (is_blank(a) && is_blank(b)) return;
+  // The counts come first, because IsBlank reads many cache lines of an empty database.
+  const auto has_keys = [this](DbIndex index) {
+    const Db* const db = FindDb(index);
+    return db != nullptr && db->Size() > 0;
+  };
+  if (!has_keys(a) && !has_keys(b) && is_blank(a) && is_blank(b)) return;
   const auto exists = [&](DbIndex index, std::string_view key) {
     return static_cast<bool>(db(index).Lookup(MakeKey(key), moment));
   };
@@ -159,7 +164,8 @@ size_t Keyspace::KeyCount() const {
 }
 
 bool Keyspace::IsBlank() const {
-  return std::ranges::all_of(UsedDbs(),
+  return KeyCount() == 0 &&
+         std::ranges::all_of(UsedDbs(),
                              [](const auto& db) { return db == nullptr || db->IsBlank(); }) &&
          reclaimer_.empty() && evicted_keys_.UsedBytes() == 0 && tracking_.keys() == 0;
 }

@@ -1,6 +1,8 @@
 // The commands about whole databases: DBSIZE, FLUSHDB, FLUSHALL, SWAPDB, RANDOMKEY; and MEMORY USAGE. They hold every shard, unless
 // the dispatcher has counted the keys for them (NextStep::key_count).
 
+#include <algorithm>
+
 #include "engine/base/knob.h"
 #include "engine/base/plant.h"
 #include "engine/base/work.h"
@@ -17,6 +19,7 @@ constexpr int kRandomDraws = 100;
 constexpr size_t kDrawnExpiredInSlice = 256;
 // A flush that has to free its memory does so in one piece up to here.
 constexpr Knob kFlushedAtOnceBytes("flush-at-once-bytes", 256 * 1024);
+constexpr uint64_t kCheapPartOfFlush = 128;
 
 // Whether to free now or later; nullopt: the error is replied.
 std::optional<Db::Free> ReadFree(CommandContext& c) {
@@ -43,8 +46,12 @@ void ForEachOccupied(CommandContext& c, Visit visit) {
 void FlushShards(CommandContext& c, Db::Free when,
                  absl::FunctionRef<void(Keyspace&, Db::Free)> flush) {
   if (when == Db::Free::kNow && c.next != nullptr) {
+    // The first bytes of a shard take no longer to free than to hand over.
+    const uint64_t cheap_bytes = kFlushedAtOnceBytes.value() / kCheapPartOfFlush;
     uint64_t bytes = 0;
-    ForEachOccupied(c, [&bytes](const Keyspace& shard) { bytes += shard.UsedBytes(); });
+    ForEachOccupied(c, [&](const Keyspace& shard) {
+      bytes += std::max(shard.UsedBytes(), cheap_bytes) - cheap_bytes;
+    });
     c.next->awaits_freeing = bytes > kFlushedAtOnceBytes.value();
     if (c.next->awaits_freeing) when = Db::Free::kLater;
   }
