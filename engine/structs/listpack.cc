@@ -364,6 +364,13 @@ bool ListpackIsValid(std::string_view bytes) {
   if (ByteAt(bytes, end) != kEnd) return false;
   size_t count = 0;
   for (size_t at = kListpackHeaderBytes; at != end; ++count) {
+    if (const uint8_t first = ByteAt(bytes, at); first < 0xc0) {  // a head and a back of one byte
+      const size_t element_bytes = 1 + (first < 0x80 ? 0 : first & 0x3fu);
+      if (element_bytes >= end - at || ByteAt(bytes, at + element_bytes) != element_bytes)
+        return false;
+      at += element_bytes + 1;
+      continue;
+    }
     const size_t head_bytes = HeadBytes(ByteAt(bytes, at));
     if (head_bytes == 0 || head_bytes > end - at) return false;
     const Head head = ReadHead(bytes, at);

@@ -127,7 +127,7 @@ char* UnfoldText(size_t first_byte, const char*& at, std::string_view& text, cha
 
 }  // namespace
 
-bool FoldListpack(std::string_view listpack, size_t bytes_max, std::string& out) {
+[[gnu::flatten]] bool FoldListpack(std::string_view listpack, size_t bytes_max, std::string& out) {
   const ListpackView view(listpack);
   if (bytes_max < kListpackHeaderBytes) return false;
   // Room for the element that is too much. Not in `out`, which would set all of it to zero first.
@@ -140,7 +140,9 @@ bool FoldListpack(std::string_view listpack, size_t bytes_max, std::string& out)
   for (ListpackView::Position at = view.first(); at != view.end();) {
     const ListpackView::Position begin = at;
     const PackedValue value = view.Take(at);
-    if (at - begin != Listpack::BytesFor(value)) return false;
+    // An element of two bytes more than its text has the shortest form.
+    const bool is_short_text = !value.is_integer() && at - begin == value.text().size() + 2;
+    if (!is_short_text && at - begin != Listpack::BytesFor(value)) return false;
     if (value.is_integer()) {
       *to++ = static_cast<char>(kInteger);
       const auto number = static_cast<uint64_t>(value.integer());
