@@ -6,27 +6,6 @@
 #include "engine/base/check.h"
 
 namespace norn {
-namespace {
-
-template <typename Map>
-void AddTo(Map& map, std::string_view name, ClientHandle& client,
-           std::shared_ptr<const acl::User> user) {
-  auto at = map.find(name);
-  if (at == map.end()) at = map.emplace(std::string(name), typename Map::mapped_type()).first;
-  CHECK(at->second.insert({client.session().id.value, {&client, std::move(user)}}).second);
-}
-
-template <typename Map>
-std::shared_ptr<const acl::User> RemoveFrom(Map& map, std::string_view name, uint64_t id) {
-  const auto at = map.find(name);
-  CHECK(at != map.end());
-  auto removed = at->second.extract(id);
-  CHECK(!removed.empty());
-  if (at->second.empty()) map.erase(at);
-  return std::move(removed.mapped().user);
-}
-
-}  // namespace
 
 ChannelRegistry::ChannelRegistry(env::Executor& executor, uint32_t index)
     : executor_(executor), index_(index) {
@@ -36,20 +15,23 @@ ChannelRegistry::ChannelRegistry(env::Executor& executor, uint32_t index)
 void ChannelRegistry::Add(ChannelKind kind, std::string_view name, ClientHandle& client,
                           std::shared_ptr<const acl::User> user) {
   ++subscriptions_;
-  if (kind != ChannelKind::kPattern) return AddTo(ChannelsOf(kind), name, client, std::move(user));
-  AddTo(patterns_, name, client, std::move(user));
-  const auto& [pattern, clients] = *patterns_.find(name);
-  if (clients.size() == 1) pattern_index_.Add(pattern, clients);
+  const auto [at, is_new] = ChannelsOf(kind).try_emplace(std::string(name));
+  CHECK(at->second.insert({client.session().id.value, {&client, std::move(user)}}).second);
+  if (is_new && kind == ChannelKind::kPattern) pattern_index_.Add(at->first, at->second);
 }
 
 std::shared_ptr<const acl::User> ChannelRegistry::Remove(ChannelKind kind, std::string_view name,
                                                          const ClientHandle& client) {
   --subscriptions_;
-  const uint64_t id = const_cast<ClientHandle&>(client).session().id.value;
-  if (kind != ChannelKind::kPattern) return RemoveFrom(ChannelsOf(kind), name, id);
-  const auto at = patterns_.find(name);
-  if (at != patterns_.end() && at->second.size() == 1) pattern_index_.Remove(name);
-  return RemoveFrom(patterns_, name, id);
+  const auto at = ChannelsOf(kind).find(name);
+  CHECK(at != ChannelsOf(kind).end());
+  auto removed = at->second.extract(const_cast<ClientHandle&>(client).session().id.value);
+  CHECK(!removed.empty());
+  if (at->second.empty()) {
+    if (kind == ChannelKind::kPattern) pattern_index_.Remove(name);
+    ChannelsOf(kind).erase(at);
+  }
+  return std::move(removed.mapped().user);
 }
 
 void ChannelRegistry::Forget(const ClientHandle& client) { std::erase(unflushed_, &client); }
@@ -115,10 +97,6 @@ void ChannelRegistry::FlushGathered() {
 
 std::vector<std::string> ChannelRegistry::Names(ChannelKind kind) const {
   std::vector<std::string> names;
-  if (kind == ChannelKind::kPattern) {
-    for (const auto& [name, clients] : patterns_) names.push_back(name);
-    return names;
-  }
   for (const auto& [name, clients] : ChannelsOf(kind)) names.push_back(name);
   std::sort(names.begin(), names.end());
   return names;
@@ -126,24 +104,16 @@ std::vector<std::string> ChannelRegistry::Names(ChannelKind kind) const {
 
 const acl::User& ChannelRegistry::UserOf(ChannelKind kind, std::string_view name,
                                          const Session& session) const {
-  const auto user_in = [&](const auto& map) -> const acl::User& {
-    return *map.find(name)->second.at(session.id.value).user;
-  };
-  return kind == ChannelKind::kPattern ? user_in(patterns_) : user_in(ChannelsOf(kind));
+  return *ChannelsOf(kind).find(name)->second.at(session.id.value).user;
 }
 
 std::vector<ClientHandle*> ChannelRegistry::ClientsOf(ChannelKind kind,
                                                       std::string_view name) const {
   std::vector<ClientHandle*> list;
-  const auto take = [&](const Clients& clients) {
-    for (const auto& [id, subscriber] : clients) list.push_back(subscriber.client);
-  };
-  if (kind == ChannelKind::kPattern) {
-    if (const auto at = patterns_.find(name); at != patterns_.end()) take(at->second);
-    return list;
-  }
   const Channels& channels = ChannelsOf(kind);
-  if (const auto at = channels.find(name); at != channels.end()) take(at->second);
+  if (const auto at = channels.find(name); at != channels.end()) {
+    for (const auto& [id, subscriber] : at->second) list.push_back(subscriber.client);
+  }
   return list;
 }
 

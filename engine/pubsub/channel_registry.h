@@ -69,7 +69,6 @@ class ChannelRegistry : private env::Task {
   };
   using Clients = std::map<uint64_t, Subscriber>;  // by id: the order in which they are told
   using Channels = std::unordered_map<std::string, Clients, Hash, std::equal_to<>>;
-  using Patterns = std::map<std::string, Clients, std::less<>>;
 
   struct Message {
     ChannelKind kind;
@@ -79,11 +78,9 @@ class ChannelRegistry : private env::Task {
     Hearers hearers;
   };
 
-  Channels& ChannelsOf(ChannelKind kind) {
-    return kind == ChannelKind::kShardChannel ? shard_channels_ : channels_;
-  }
+  Channels& ChannelsOf(ChannelKind kind) { return channels_[static_cast<size_t>(kind)]; }
   const Channels& ChannelsOf(ChannelKind kind) const {
-    return kind == ChannelKind::kShardChannel ? shard_channels_ : channels_;
+    return channels_[static_cast<size_t>(kind)];
   }
   void Tell(const Clients& clients, const Message& message);
   // `is_first`: what ClientHandle::Push has returned.
@@ -92,9 +89,7 @@ class ChannelRegistry : private env::Task {
 
   env::Executor& executor_;
   const uint32_t index_;
-  Channels channels_;
-  Channels shard_channels_;
-  Patterns patterns_;
+  std::array<Channels, kChannelKinds> channels_;
   PatternIndex<Clients> pattern_index_;
   uint64_t subscriptions_ = 0;
   std::vector<ClientHandle*> unflushed_;

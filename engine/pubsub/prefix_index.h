@@ -24,7 +24,7 @@ class PrefixIndex {
  public:
   // Returns the value, which is made if it is missing.
   Value& Add(std::string_view prefix, const Key& key) {
-    const auto [row, is_new] = rows_.try_emplace(std::string(prefix));
+    const auto [row, is_new] = rows_.try_emplace(prefix);
     if (is_new) ++lengths_[prefix.size()];
     return row->second[key];
   }
