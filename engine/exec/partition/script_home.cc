@@ -1,8 +1,11 @@
 #include "engine/exec/partition/script_home.h"
 
 #include <algorithm>
+#include <array>
+#include <bit>
 #include <utility>
 
+#include "absl/hash/hash.h"
 #include "engine/base/check.h"
 #include "engine/exec/partition/script_keys.h"
 #include "engine/fiber/gather.h"
@@ -67,6 +70,11 @@ void ScriptHome::SetInsecureApi(bool on) {
 
 // ---- scripts ----
 
+size_t ScriptHome::ShaHash::operator()(const ScriptSha& sha) const {
+  const auto words = std::bit_cast<std::array<uint64_t, sizeof(ScriptSha) / sizeof(uint64_t)>>(sha);
+  return absl::HashOf(words[0], words[1]);
+}
+
 ScriptHome::Known* ScriptHome::Find(const ScriptSha& sha) {
   const auto found = scripts_.find(sha);
   return found == scripts_.end() ? nullptr : &found->second;
@@ -125,14 +133,18 @@ void ScriptHome::Add(const ScriptPtr& script, bool evictable, bool declared_keys
     known.script = script;
     known.declared_keys_only = declared_keys_only;
     script_bytes_ += script->body.size();
-    if (evictable) {
-      known.evictable = by_use_.insert(by_use_.end(), script->sha);
-      evictable_bytes_ += script->body.size();
-    }
+    known.evictable = evictable;
+    if (evictable) evictable_bytes_ += script->body.size();
+    if (evictable && this == all_[0]) known.place = by_use_.insert(by_use_.end(), script->sha);
   } else if (known.evictable && !evictable) {
-    by_use_.erase(*std::exchange(known.evictable, std::nullopt));
-    evictable_bytes_ -= script->body.size();
+    RemoveFromEvictable(known);
   }
+}
+
+void ScriptHome::RemoveFromEvictable(Known& known) {
+  CHECK(std::exchange(known.evictable, false));
+  evictable_bytes_ -= known.script->body.size();
+  if (this == all_[0]) by_use_.erase(known.place);
 }
 
 void ScriptHome::NoteUse(Known& known) {
@@ -156,11 +168,11 @@ std::vector<ScriptHome::Use> ScriptHome::TakeUses() {
 void ScriptHome::MarkNewest(const ScriptSha& sha) {
   const Known* const known = Find(sha);
   if (known == nullptr || !known->evictable) return;
-  by_use_.splice(by_use_.end(), by_use_, *known->evictable);
+  by_use_.splice(by_use_.end(), by_use_, known->place);
 }
 
 void ScriptHome::EvictExcess() {
-  if (ChooseEvictions().empty()) return;
+  if (evictable_bytes_max_ == 0 || evictable_bytes_ <= evictable_bytes_max_) return;
   OnExecutorFiber(env_.executor(), 0, [&] { all_[0]->ChangeAndEvict(nullptr, false); });
 }
 
@@ -208,8 +220,7 @@ void ScriptHome::Evict(const ScriptSha& sha) {
   const std::string_view body = found->second.script->body;
   if (!by_text_.empty()) by_text_.erase(body);
   script_bytes_ -= body.size();
-  evictable_bytes_ -= body.size();
-  by_use_.erase(*found->second.evictable);
+  RemoveFromEvictable(found->second);
   scripts_.erase(found);
   ++evicted_;
 }

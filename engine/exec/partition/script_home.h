@@ -58,9 +58,8 @@ class ScriptHome final : public ScriptControl {
     bool declared_keys_only = false;  // proven from the script's text (script_keys.h)
     // True if the script once had to restart under the script lock on this executor (script_run.h).
     bool needs_lock = false;
-    // The script's position in by_use_. Set only for scripts that came from EVAL, which are evicted
-    // when there are too many.
-    std::optional<std::list<ScriptSha>::iterator> evictable;
+    bool evictable = false;  // the script came from EVAL, and is evicted when there are too many
+    std::list<ScriptSha>::iterator place;  // in by_use_; only on executor 0, and if evictable
     // The time of the last use on this executor, if that use has not been reported yet (S3).
     std::optional<Instant> used_at;
   };
@@ -123,6 +122,7 @@ class ScriptHome final : public ScriptControl {
   void Everywhere(Change change);
   absl::StatusOr<ScriptPtr> Keep(std::string_view body, bool evictable);
   void Add(const ScriptPtr& script, bool evictable, bool declared_keys_only);
+  void RemoveFromEvictable(Known& known);
   void NoteUse(Known& known);
   // A use of a script that an executor reports to executor 0.
   struct Use {
@@ -144,16 +144,21 @@ class ScriptHome final : public ScriptControl {
   };
   std::optional<Seen> FindLongest();
 
+  // Hashes 64 bits of the digest, which is several times faster than hashing its text.
+  struct ShaHash {
+    size_t operator()(const ScriptSha& sha) const;
+  };
+
   env::Env& env_;
   std::vector<ScriptHome*> all_;
-  absl::flat_hash_map<ScriptSha, Known> scripts_;  // never iterated
+  absl::flat_hash_map<ScriptSha, Known, ShaHash> scripts_;  // never iterated
   // An index of the scripts that FindByText has found on this executor, because hashing a text is
   // many times cheaper than computing its SHA-1. The keys point into the cached scripts.
   absl::flat_hash_map<std::string_view, ScriptSha> by_text_;  // never iterated
-  // The scripts that came from EVAL. On executor 0, the least recently used come first (S3).
+  // Only on executor 0: the evictable scripts, the least recently used first (S3).
   std::list<ScriptSha> by_use_;
   size_t script_bytes_ = 0;
-  size_t evictable_bytes_ = 0;  // the size of the scripts in by_use_
+  size_t evictable_bytes_ = 0;
   size_t evictable_bytes_max_ = 0;
   uint64_t evicted_ = 0;
   LibrarySet libraries_;
