@@ -49,6 +49,12 @@ bool OnlyReadsView(ClusterOrder order) {
              order) > 0;
 }
 
+bool OnlyReadsKeys(ClusterOrder order) {
+  using enum ClusterOrder;
+  return std::ranges::contains(
+      std::array{kCountKeysInSlot, kGetKeysInSlot, kKeySlot, kScan, kSlotStats}, order);
+}
+
 bool HoldsTokens(std::span<const std::string_view> words, const Session& session) {
   const CommandSpec* const spec = ResolveCommand(words).spec;
   return session.executing || spec == nullptr || spec->placement != Placement::kHome;
@@ -512,7 +518,7 @@ void Cluster::Run(ClusterOrder order, std::span<const std::string_view> words, S
              .wall = Wall(),
              .reply = writer,
              .answer = answer});
-    Pump();
+    if (!OnlyReadsKeys(order)) Pump();
     if (member_->routes_version() != routes_before) routes_.RouteByNow();
     if (session.user != nullptr && writer.errors() == 0) {
       for (ClusterExtension* extension : extensions_) extension->OnClusterCommand(order);
