@@ -212,7 +212,7 @@ void SyncMembership::WarnIfUnfit(ElectionActions& actions) {
     actions.push_back(SyncWarning(fmt::format(
         "This primary may lack acknowledged writes: its data is not that of a member of the "
         "in-sync set ({}). It serves nothing until a member takes over. If no member can return "
-        "with its data, copy the nodes' folders, and run CLUSTER FAILOVER FORCE on a member of "
+        "with its data, copy the nodes' directories, and run CLUSTER FAILOVER FORCE on a member of "
         "the set with the highest sync_set_version: writes that its files lack are then lost.",
         NodesText(known_set()))));
   }
@@ -327,7 +327,8 @@ void SyncMembership::OnOutsiderDenied(const NodeId& voter, bool asks_for_votes,
   actions.push_back(SyncWarning(
       "A voter denied this replica's election: it is not in the in-sync set, and may lack "
       "acknowledged writes. Only if no other node takes over, and no member of the set can return "
-      "with its data, copy the nodes' folders, and run CLUSTER FAILOVER FORCE on a member of the "
+      "with its data, copy the nodes' directories, and run CLUSTER FAILOVER FORCE on a member of "
+      "the "
       "set with the highest sync_set_version: writes that it lacks are then lost."));
 }
 
