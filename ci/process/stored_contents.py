@@ -1,9 +1,10 @@
-"""What the samples of testdata/releases hold. stored_samples.py writes this, and stored_formats_test.py expects it.
+"""What the samples of testdata/releases hold. stored_samples.py writes this, and stored_releases_test.py expects it.
 
 The samples are never written again, so a row must not change. Add a row with the release that is first to write it.
 """
 
 import dataclasses
+import re
 import struct
 from collections.abc import Callable, Iterable
 from typing import Any
@@ -19,7 +20,12 @@ TAGS = (("{b}", "{f}"), ("{c}", "{g}"), ("{a}", "{d}"))
 # The directories of the clusters' nodes, each primary first.
 SHARDS = (("cluster/a0", "cluster/a1"), ("cluster/b0", "cluster/b1"), ("cluster/c0", "cluster/c1", "cluster/c2"))
 ELASTIC = ("elastic/primary", "elastic/replica", "elastic/witness")
+SOURCE = ("source/primary", "source/replica")  # the shard that the standbys follow
+STANDBY_SHARD, STANDBY_SERVER = "standby/shard", "standby/server"
 AOF, SNAPSHOT = {"appendonly": "yes"}, {"save": "3600 1"}
+DEFAULTS = {"save": "3600 1 300 100 60 10000"}  # undoes the `save ""` of the fixtures
+PASSWORD = "the-password-of-the-source"
+KEY_GROUPS = "shop:* 8mb noeviction cache:* 4mb evict"
 _MANY = " ".join(f"m{n}" for n in range(200))
 
 Ask = Callable[..., Any]
@@ -69,6 +75,12 @@ def node_options(release: str, name: str) -> dict[str, str]:
     """Returns the options with which that release ran the node of that directory."""
     if name == "follower":
         return {**SNAPSHOT, "cluster-single-shard": "yes"}
+    if name == STANDBY_SERVER:
+        return {**DEFAULTS, "primaryauth": PASSWORD}
+    if name == STANDBY_SHARD:
+        return {**DEFAULTS, "primaryauth": PASSWORD, "cluster-single-shard": "yes"}
+    if name in SOURCE:
+        return {**DEFAULTS, "primaryauth": PASSWORD, "cluster-single-shard": "yes", "requirepass": PASSWORD, "endpoint-port": str(free_port())}
     options = {"cluster-secret": "the-secret-of-these-samples"} if is_since(release, "0.4.0") else {}
     if name in ELASTIC:
         return {**options, **AOF, "elastic-shards": "1..1", "maxmemory": "64mb", "elastic-grow-busy": "100"}
@@ -78,6 +90,12 @@ def node_options(release: str, name: str) -> dict[str, str]:
     if is_since(release, "0.4.0"):
         options["endpoint-port"] = str(free_port())
     return options
+
+
+def streaming_standbys(info: dict[str, str]) -> list[str]:
+    """Returns the sorted ids of the standbys that a primary's INFO lists as streaming."""
+    listed = [dict(part.split("=") for part in line.split(",")) for name, line in info.items() if re.fullmatch(r"standby\d+", name)]
+    return sorted(standby["id"] for standby in listed if standby["state"] == "streaming")
 
 
 def _vector(number: int) -> bytes:

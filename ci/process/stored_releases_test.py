@@ -11,16 +11,18 @@ import unittest
 from pathlib import Path
 
 from archives import ArchiveCase
-from cluster import free_node_port, me, nodes_of
+from cluster import free_node_port, me, nodes_of, unlock
 from harness import HOST, ROOT, wait_for
 from mock_s3 import MockS3
-from stored_contents import AOF, DOCUMENTS, ELASTIC, SHARDS, TAGS, is_since, node_options, wrong_definitions, wrong_keys
-from stored_samples import SAMPLES
+from stored_contents import (AOF, DEFAULTS, DOCUMENTS, ELASTIC, KEY_GROUPS, PASSWORD, SHARDS, SOURCE, STANDBY_SERVER, STANDBY_SHARD, TAGS, is_since,
+                             node_options, streaming_standbys, wrong_definitions, wrong_keys)
+from stored_samples import SAMPLES, endpoint_port
 from wire import WireError
 
 NORN_SIM = os.environ.get("NORN_SIM", os.path.join(ROOT, "build", "release", "norn-sim"))
 RELEASES = sorted(path.name.removeprefix("norn-").removesuffix(".tar.xz") for path in SAMPLES.glob("*.tar.xz"))
 ALL_TAGS = sum(TAGS, ())
+PATIENT = {"cluster-node-timeout": "20000"}  # a loaded machine must not start a failover
 
 
 class SampleCase(ArchiveCase):
@@ -48,11 +50,14 @@ class SampleCase(ArchiveCase):
     def has(self, release):
         return is_since(self.release, release)
 
-    def start_nodes(self, *names):
-        nodes = {name: self.node(flags=node_options(self.release, name), folder=self.path(name), port=self.new_ports[self.nodes[name]["port"]],
-                                 wait=False) for name in names}
+    def start_nodes(self, *names, flags=None):
+        options = {name: {**node_options(self.release, name), **(flags or {})} for name in names}
+        nodes = {name: self.node(flags=options[name], folder=self.path(name), port=self.new_ports[self.nodes[name]["port"]], wait=False)
+                 for name in names}
         for name, node in nodes.items():
             node.wait_ready()
+            if options[name].get("requirepass"):
+                unlock(node, PASSWORD)
             self.assertEqual(me(node).id, self.nodes[name]["id"])
         return nodes
 
@@ -85,6 +90,15 @@ class SampleCase(ArchiveCase):
         may = [server.ask("ACL", "DRYRUN", "shop", *line.split()) == "OK" for line in ("GET shop:1", "GET other", "SET shop:1 1")]
         self.assertEqual(may, [True, False, self.has("0.5.0")])
         self.assertEqual(b" rate=100000 " in b"".join(server.ask("ACL", "LIST")), self.has("0.4.0"))
+        self.assertEqual(server.ask("CONFIG", "GET", "key-groups")[1].decode(), KEY_GROUPS if self.has("0.8.0") else "")
+
+    def assert_aside(self, server, name, flags):
+        """Requires that the sample's only file that was set aside is counted, and opens as recovery.md says."""
+        self.await_none(lambda: server.info("persistence")["aside_files"] != "1")
+        (aside,) = Path(self.path(name)).glob("*.aside-*")
+        os.mkdir(self.path("aside"))
+        aside.rename(self.path("aside", aside.name.split(".aside-")[0]))
+        self.assertEqual(self.server(flags, "aside").ask("GET", "key"), b"set aside")
 
 
 def since(release):
@@ -184,6 +198,49 @@ class SampleTests:
         self.edit("follower/nodes.conf.upstream", str(self.facts["upstream"]), str(outside.port))
         node = self.start_nodes("follower")["follower"]
         self.await_none(lambda: node.ask("GET", "later") != b"value")
+
+    @since("0.8.0")
+    def test_the_manifest_says_that_the_aof_is_newer_than_the_snapshot(self):
+        server = self.server(DEFAULTS, "defaults")
+        self.assert_server(server, "defaults")
+        self.assert_aside(server, "defaults", AOF)
+
+    @since("0.8.0")
+    def test_the_manifest_says_that_the_snapshot_has_superseded_the_aof(self):
+        server = self.server({**DEFAULTS, **AOF}, "superseded")
+        self.assertEqual((server.ask("GET", "key"), list(Path(server.folder).glob("*.aside-*"))), (b"only in the snapshot", []))
+
+    @since("0.8.0")
+    def test_nodes_tell_a_new_change_of_their_files_from_an_old_one(self):
+        """Only the replica has run with slowlog-max-len 76, before an endpoint changed it. The other flag is new."""
+        nodes = self.start_nodes(*SOURCE, flags={**PATIENT, "slowlog-max-len": "76", "slowlog-log-slower-than": "2000"}).values()
+        self.await_ok(nodes)
+        for node in nodes:
+            self.await_none(lambda: node.ask("CONFIG", "GET", "slowlog-log-slower-than")[1] != b"2000")  # noqa: B023
+            self.assert_settings(node)
+
+    @since("0.8.0")
+    def test_the_bus_still_requires_the_password(self):
+        self.start_nodes(SOURCE[0])
+        replica = self.start_nodes(SOURCE[1], flags={"requirepass": "", "primaryauth": ""})[SOURCE[1]]
+        self.await_none(lambda: "requires a cluster-secret or a password" not in replica.info("cluster").get("cluster_last_refusal", ""))
+
+    @since("0.8.0")
+    def test_standbys_know_their_source_and_keep_their_ids(self):
+        """The write overruns the backlog. A standby with keys takes a full sync only from the source that it has stored."""
+        source = list(self.start_nodes(*SOURCE, flags={**PATIENT, "repl-backlog-size": "16kb"}).values())
+        value, port = b"x" * 1_000_000, endpoint_port(source[0])
+        self.await_none(lambda: "OK" not in [node.ask("SET", "later", value) for node in source])
+        self.await_none(lambda: [node for node in source if int(node.info("replication")["repl_backlog_first_byte_offset"]) < len(value) // 10])
+        for name in (STANDBY_SHARD, STANDBY_SERVER):
+            self.edit(f"{name}/nodes.conf.upstream", rf" {self.facts['source']}\n", f" {port}\n")
+        shard = self.start_nodes(STANDBY_SHARD)[STANDBY_SHARD]
+        server = self.server({**node_options(self.release, STANDBY_SERVER), "replicaof": f"{HOST} {port}"}, STANDBY_SERVER)
+        for standby in (shard, server):
+            self.await_none(lambda: standby.ask("MGET", "key", "later") != [b"value", value])  # noqa: B023
+            self.assertIn("Full resync from primary", standby.log())
+        self.await_none(lambda: self.facts["standbys"] not in [streaming_standbys(node.info("replication")) for node in source])
+        self.assert_aside(server, STANDBY_SERVER, DEFAULTS)
 
     def assert_restores_the_cluster(self, *flags):
         target = self.member()

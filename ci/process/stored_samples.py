@@ -8,6 +8,7 @@ testdata/releases/README.md describes the samples. Before a server stops, it mus
 
 import json
 import re
+import shutil
 import signal
 import subprocess
 import sys
@@ -17,10 +18,10 @@ from typing import Any, Optional
 
 import stored_contents
 from archives import address, words_of
-from cluster import ClusterCase, me, nodes_of
+from cluster import ClusterCase, me, nodes_of, unlock
 from harness import HOST, Server, info_fields, wait_for
 from mock_s3 import MockS3
-from stored_contents import AOF, ELASTIC, SHARDS, SNAPSHOT, TAGS, node_options
+from stored_contents import AOF, DEFAULTS, ELASTIC, PASSWORD, SHARDS, SNAPSHOT, SOURCE, STANDBY_SERVER, STANDBY_SHARD, TAGS, node_options
 from wire import ErrorReply, Wire
 
 SAMPLES = Path(__file__).resolve().parent / "testdata" / "releases"
@@ -32,6 +33,10 @@ def run(server: Server, *words: Any) -> Any:
     if isinstance(reply, ErrorReply):
         raise AssertionError(f"{words}: {reply}")
     return reply
+
+
+def endpoint_port(server: Server) -> int:
+    return int(run(server, "CONFIG", "GET", "endpoint-port")[1])
 
 
 def rewrite_log(server: Server) -> None:
@@ -66,8 +71,10 @@ class SampleWriter(ClusterCase):
         server: Server = self.start(flags, folder=self.path(name), path=self.program, **how)
         return server
 
-    def member(self, name: str, flags: dict[str, str]) -> Server:
-        server: Server = self.node(self.program, flags, self.path(name))
+    def member(self, name: str, flags: dict[str, str], port: Optional[int] = None) -> Server:
+        server: Server = self.node(self.program, flags, self.path(name), port)
+        if "requirepass" in flags:
+            unlock(server, flags["requirepass"])
         return server
 
     def fill(self, server: Server, tag: str) -> None:
@@ -108,6 +115,8 @@ class SampleWriter(ClusterCase):
         self.assertEqual(ask("CONFIG", "SET", "slowlog-max-len", "77"), "OK")
         if not self.has("0.2.0"):
             return
+        if self.has("0.8.0"):
+            self.assertEqual(ask("CONFIG", "SET", "key-groups", stored_contents.KEY_GROUPS), "OK")
         rules = ["on", ">word", "~shop:*", "+get", *(["rate=100000"] if self.has("0.4.0") else [])]
         if self.has("0.5.0"):
             self.assertEqual(ask("ACL", "SETROLE", "writer", "~shop:*", "+set"), "OK")
@@ -239,7 +248,7 @@ class SampleWriter(ClusterCase):
         wait_for(lambda: len({run(node, "DEBUG", "DIGEST") for node in shard}) == 1, "the replicas have all writes")
 
     def share_settings(self, primary: Server) -> None:
-        with Wire((HOST, int(run(primary, "CONFIG", "GET", "endpoint-port")[1]))) as endpoint:
+        with Wire((HOST, endpoint_port(primary))) as endpoint:
             self.change_settings(endpoint.run)
         with primary.wire() as wire:
             self.assertEqual(wire.run("AUTH", "shop", "word"), "OK")
@@ -286,6 +295,70 @@ class SampleWriter(ClusterCase):
         self.facts["upstream"] = outside.port
         self.stop_all(node, outside)
 
+    def write_defaults(self) -> None:
+        """The snapshot of write_server takes the place of the server's own, so the next start sets the AOF aside."""
+        server = self.server("defaults", DEFAULTS)
+        run(server, "SET", "key", "set aside")
+        self.stop_all(server)
+        shutil.copy(self.path("server", "dump.rdb"), self.path("defaults"))
+        server = self.server("defaults", DEFAULTS)
+        run(server, "SET", "key", "only in the AOF")
+        self.facts["defaults"] = run(server, "DEBUG", "DIGEST")
+        server.kill()
+
+    def write_superseded(self) -> None:
+        server = self.server("superseded", DEFAULTS)
+        run(server, "SET", "key", "in the AOF")
+        run(server, "CONFIG", "SET", "appendonly", "no")
+        manifest = Path(server.folder, "appendonlydir", "appendonly.aof.manifest")
+        wait_for(lambda: "# ended" in manifest.read_text(encoding="ascii"), "the AOF has ended")
+        run(server, "SET", "key", "only in the snapshot")
+        self.stop_all(server)
+
+    def form_source(self) -> list[Server]:
+        """Returns the primary and the replica, after a failover."""
+        nodes = primary, replica = [self.member(name, node_options(self.release, name)) for name in SOURCE]
+        run(replica, "CLUSTER", "ADDSLOTSRANGE", 0, 16383)
+        run(primary, "CLUSTER", "MEET", HOST, replica.port)
+        wait_for(lambda: primary.ask("CLUSTER", "REPLICATE", me(replica).id) == "OK", "the nodes know each other")
+        self.await_vote(primary, replica)
+        wait_for(lambda: replica.info("replication").get("sync_replicas") == "1", "the in-sync set is whole")
+        run(primary, "CLUSTER", "FAILOVER")
+        wait_for(lambda: primary.ask("SET", "key", "value") == "OK" and me(primary).is_primary(), "the replica has taken over")
+        return nodes
+
+    def change_file_and_endpoint(self, primary: Server, replica: Server) -> Server:
+        """Sets an option at the endpoint, then by a flag of the replica, and then at the endpoint again. Returns the restarted replica."""
+        with Wire((HOST, endpoint_port(primary))) as endpoint:
+            self.assertEqual(endpoint.run("AUTH", PASSWORD), "OK")
+            self.assertEqual(endpoint.run("CONFIG", "SET", "slowlog-max-len", "75", "slowlog-log-slower-than", "1000"), "OK")
+            self.stop_all(replica)
+            replica = self.member(SOURCE[1], {**node_options(self.release, SOURCE[1]), "slowlog-max-len": "76"}, replica.port)
+            wait_for(lambda: run(primary, "CONFIG", "GET", "slowlog-max-len")[1] == b"76", "the flag has reached the primary")
+            self.change_settings(endpoint.run)
+        return replica
+
+    def write_standbys(self) -> None:
+        primary, replica = self.form_source()
+        replica = self.change_file_and_endpoint(primary, replica)
+        shard = self.member(STANDBY_SHARD, node_options(self.release, STANDBY_SHARD))
+        run(shard, "CLUSTER", "ADDSLOTSRANGE", 0, 16383)
+        self.await_ok([shard])
+        server = self.server(STANDBY_SERVER, node_options(self.release, STANDBY_SERVER))
+        run(server, "SET", "key", "set aside")
+        self.facts["source"] = endpoint_port(primary)
+        for standby in (shard, server):
+            run(standby, "REPLICAOF", HOST, self.facts["source"], "FORCE")
+        self.await_copies([primary, replica, shard, server])
+        wait_for(lambda: len(stored_contents.streaming_standbys(primary.info("replication"))) == 2, "the source lists both standbys")
+        self.facts["standbys"] = stored_contents.streaming_standbys(primary.info("replication"))
+        wait_for(lambda: primary.info("replication")["sync_replicas"] == "1", "the in-sync set is whole")
+        for node in (primary, replica):
+            wait_for(lambda: Path(node.folder, "nodes.conf.login").read_text(encoding="ascii") == "required\n", "all have logged in")  # noqa: B023
+        for node in (primary, replica, shard):
+            self.note(node)
+        self.stop_all(server, shard, replica, primary)
+
     def pack(self) -> Path:
         """Leaves out the logs, and all recordings but those of one shard."""
         def kept(entry: tarfile.TarInfo) -> Optional[tarfile.TarInfo]:
@@ -312,6 +385,10 @@ def main() -> None:
         if writer.has("0.4.0"):
             writer.write_elastic()
             writer.write_follower()
+        if writer.has("0.8.0"):
+            writer.write_defaults()
+            writer.write_superseded()
+            writer.write_standbys()
         print(writer.pack())
     finally:
         writer.doCleanups()
