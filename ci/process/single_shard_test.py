@@ -130,7 +130,8 @@ class Manual(SingleShardCase):
         self.assertRegex(str(first.ask("SET", "early", "2")), "^READONLY")
 
         def copies(server):
-            return role_of(server) == "slave" and server.info("replication")["master_port"] == str(old.port) and \
+            """A restarted primary also copies the old server for a moment, until it learns that it was replaced."""
+            return me(server).is_primary() and role_of(server) == "slave" and server.info("replication")["master_port"] == str(old.port) and \
                 server.info("replication")["master_link_status"] == "up"
         # It goes on copying through a crash and a planned failover of its own.
         self.await_vote(witness, second)
