@@ -77,6 +77,8 @@ absl::Status LogController::FlushBeforeExit(const ShutdownRequest& request) {
   for (;;) {
     const absl::Status status = log_->Flush(context_.Now() + kTurn);
     const Instant now = context_.Now();
+    // A log that was switched off meanwhile has nothing left to sync.
+    if (log_->state() == persist::AofLog::State::kOff) return absl::OkStatus();
     if (!absl::IsDeadlineExceeded(status)) return status;
     if (log_->ok()) went_well = now;
     if (now - went_well >= kFailingPatience) return log_->last_error();
