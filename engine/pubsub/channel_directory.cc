@@ -8,12 +8,8 @@
 namespace norn {
 
 void ChannelDirectory::Add(ChannelKind kind, std::string_view name, uint32_t executor) {
-  Rows& rows = RowsOf(kind);
-  auto at = rows.find(name);
-  if (at == rows.end()) {
-    at = rows.emplace(std::string(name), Row()).first;
-    if (kind == ChannelKind::kPattern) patterns_.Add(at->first, at->second);
-  }
+  const auto [at, is_new] = RowsOf(kind).try_emplace(name);
+  if (is_new && kind == ChannelKind::kPattern) patterns_.Add(at->first, at->second);
   Row& row = at->second;
   ++row.total;
   auto* const share = std::ranges::find(row.shares, executor, &Share::executor);

@@ -10,10 +10,10 @@
 #include <functional>
 #include <string>
 #include <string_view>
-#include <unordered_map>
 #include <vector>
 
 #include "absl/container/inlined_vector.h"
+#include "absl/container/node_hash_map.h"
 #include "engine/pubsub/channel_kind.h"
 #include "engine/pubsub/prefix_index.h"
 
@@ -52,12 +52,8 @@ class ChannelDirectory {
     absl::InlinedVector<Share, 2> shares;
     uint64_t total = 0;
   };
-  struct Hash {
-    using is_transparent = void;
-    size_t operator()(std::string_view name) const { return std::hash<std::string_view>()(name); }
-  };
   // Looked up only: the order of the rows reaches nobody.
-  using Rows = std::unordered_map<std::string, Row, Hash, std::equal_to<>>;
+  using Rows = absl::node_hash_map<std::string, Row, NameHash, std::equal_to<>>;
 
   Rows& RowsOf(ChannelKind kind) { return rows_[static_cast<size_t>(kind)]; }
   const Rows& RowsOf(ChannelKind kind) const { return rows_[static_cast<size_t>(kind)]; }

@@ -15,7 +15,7 @@ ChannelRegistry::ChannelRegistry(env::Executor& executor, uint32_t index)
 void ChannelRegistry::Add(ChannelKind kind, std::string_view name, ClientHandle& client,
                           std::shared_ptr<const acl::User> user) {
   ++subscriptions_;
-  const auto [at, is_new] = ChannelsOf(kind).try_emplace(std::string(name));
+  const auto [at, is_new] = ChannelsOf(kind).try_emplace(name);
   CHECK(at->second.insert({client.session().id.value, {&client, std::move(user)}}).second);
   if (is_new && kind == ChannelKind::kPattern) pattern_index_.Add(at->first, at->second);
 }

@@ -11,9 +11,9 @@
 #include <memory>
 #include <string>
 #include <string_view>
-#include <unordered_map>
 #include <vector>
 
+#include "absl/container/node_hash_map.h"
 #include "engine/env/executor.h"
 #include "engine/pubsub/channel_kind.h"
 #include "engine/pubsub/prefix_index.h"
@@ -59,16 +59,12 @@ class ChannelRegistry : private env::Task {
   std::vector<ClientHandle*> ClientsOf(ChannelKind kind, std::string_view name) const;
 
  private:
-  struct Hash {
-    using is_transparent = void;
-    size_t operator()(std::string_view name) const { return std::hash<std::string_view>()(name); }
-  };
   struct Subscriber {
     ClientHandle* client;
     std::shared_ptr<const acl::User> user;  // who had the right to it when it began
   };
   using Clients = std::map<uint64_t, Subscriber>;  // by id: the order in which they are told
-  using Channels = std::unordered_map<std::string, Clients, Hash, std::equal_to<>>;
+  using Channels = absl::node_hash_map<std::string, Clients, NameHash, std::equal_to<>>;
 
   struct Message {
     ChannelKind kind;

@@ -18,6 +18,12 @@
 
 namespace norn {
 
+// Debian's Abseil has its own string_view, so its default hash accepts no std::string_view.
+struct NameHash {
+  using is_transparent = void;
+  size_t operator()(std::string_view name) const { return absl::HashOf(name); }
+};
+
 // Each prefix has a row of values with distinct keys.
 template <typename Key, typename Value>
 class PrefixIndex {
@@ -58,13 +64,7 @@ class PrefixIndex {
   // The table shrinks when it has this many times more slots than prefixes.
   static constexpr size_t kSparseFactor = 16;
 
-  // Debian's Abseil has its own string_view, so its default hash accepts no std::string_view.
-  struct Hash {
-    using is_transparent = void;
-    size_t operator()(std::string_view prefix) const { return absl::HashOf(prefix); }
-  };
-
-  absl::flat_hash_map<std::string, Row, Hash, std::equal_to<>> rows_;  // never iterated
+  absl::flat_hash_map<std::string, Row, NameHash, std::equal_to<>> rows_;  // never iterated
   std::map<size_t, size_t> lengths_;  // how many prefixes have each
 };
 
