@@ -116,6 +116,12 @@ void CheckSegment(Segment* segment, ItemHasher hasher) {
   }
 }
 
+template <typename Function>
+void ForEachInLine(const Line& line, Function function) {
+  for (uint32_t used = MatchUsed(line.meta); used != 0; used &= used - 1)
+    function(ItemOf(line.cells[std::countr_zero(used)]));
+}
+
 }  // namespace
 
 uint64_t ScanItems(const HashDirectory& directory, uint64_t cursor, size_t count, ItemHasher hasher,
@@ -148,10 +154,8 @@ void ForEachItem(const HashDirectory& directory, Visit visit) {
     if (word == 0) return;
     const Segment* segment = SegmentOf(word);
     for (uint32_t l = 0; l < segment->lines; ++l) {
-      const Line* line = segment->line(l);
-      for (uint32_t used = MatchUsed(line->meta); used != 0; used &= used - 1) {
-        visit(ItemOf(line->cells[std::countr_zero(used)]));
-      }
+      if (l + 1 < segment->lines) ForEachInLine(*segment->line(l + 1), Prefetch);
+      ForEachInLine(*segment->line(l), visit);
     }
     point = PointBehind(point, segment->depth);
   } while (point != 0);
