@@ -75,6 +75,15 @@ bool HasSlotRules(const ServerFacts& server) {
          server.settings->at("cluster-single-shard") != "yes";
 }
 
+// In a cluster, Valkey shows a value of `databases` that it does not use. Requires the settings.
+std::optional<std::string> SettingInForce(const ServerFacts& server, std::string_view name) {
+  CHECK(server.settings.has_value());
+  const bool of_cluster = name == "databases" && HasSlotRules(server);
+  const auto found = server.settings->find(of_cluster ? "cluster-databases" : name);
+  if (found != server.settings->end()) return found->second;
+  return of_cluster ? std::optional<std::string>("1") : std::nullopt;
+}
+
 bool MayUseSeveralKeys(const CommandSpec& spec) {
   return spec.several_keys || spec.Has(kRunsMulti);
 }
@@ -298,9 +307,10 @@ class Comparison {
 
   // nullopt: one of them has no such setting.
   std::optional<std::pair<std::string, std::string>> Setting(std::string_view name) const {
-    const auto before = old_.settings->find(name), after = coming_.settings->find(name);
-    if (before == old_.settings->end() || after == coming_.settings->end()) return std::nullopt;
-    return std::pair(before->second, after->second);
+    const std::optional<std::string> before = SettingInForce(old_, name);
+    const std::optional<std::string> after = SettingInForce(coming_, name);
+    if (!before || !after) return std::nullopt;
+    return std::pair(*before, *after);
   }
 
   void CompareSettings() {

@@ -76,6 +76,17 @@ TEST_F(TakeoverDifferences, SettingsThatPromiseSomethingAreNamed) {
                                    HasSubstr("save"), HasSubstr("tls-port"), HasSubstr("bind")));
 }
 
+TEST_F(TakeoverDifferences, ClustersAreComparedByTheDatabasesThatTheyHave) {
+  old_.info["cluster_enabled"] = coming_.info["cluster_enabled"] = "1";
+  Set("databases", "16", "1");
+  Set("cluster-databases", "1", "1");
+  EXPECT_THAT(Found(), IsEmpty());
+  Set("cluster-databases", "4", "1");
+  EXPECT_THAT(Found(), ElementsAre(HasSubstr("setting databases")));
+  old_.settings->erase("cluster-databases");  // as in Redis
+  EXPECT_THAT(Found(), IsEmpty());
+}
+
 TEST_F(TakeoverDifferences, PasswordsAreComparedAndNeverShown) {
   *old_.users = {{"default", "on #5ec2e7 +@all"}, {"a", "on #5ec2e7 +get"}, {"b", "on #5ec2e7"}};
   *coming_.users = {{"default", "on nopass +@all"}, {"a", "on #5ec2e8 +set"}};
