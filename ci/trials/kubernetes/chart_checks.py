@@ -84,7 +84,11 @@ def _check_standby(site: Site) -> None:
     standby = {"host": "west.example", "user": "standby", "passwordSecret": "own"}
     alone, shard = (_render(site, {"architecture": architecture, "standby": standby}) for architecture in ("standalone", "replication"))
     assert "replicaof west.example 6379" in alone and "kind: Job" not in alone
-    assert "REPLICAOF west.example 6379" in shard and "replicaof" not in shard
+    assert "replicaof" not in shard
+    (job,) = (item for item in yaml.safe_load_all(shard) if item and item["metadata"]["name"].endswith("-standby"))
+    (container,) = job["spec"]["template"]["spec"]["containers"]
+    assert container["command"][:2] == ["redis-cli", "-e"], "the image has no shell, and an error must fail the Job"
+    assert container["args"] == ["REPLICAOF", "west.example", "6379"]
     for manifest in (alone, shard):
         assert "primaryuser standby" in manifest and "NORN_PRIMARYAUTH" in manifest
         _is_admitted(site, manifest)

@@ -3,14 +3,14 @@
 {{- if and ($v.standby).host (eq $v.architecture "replication") }}
 {{- include "norn.loadState" . }}
 {{- $hook := dict "helm.sh/hook" "post-install" "helm.sh/hook-delete-policy" "before-hook-creation" }}
-{{- $cli := printf "redis-cli -h %s -p %d %s" (include "norn.host" .) (int $v.service.port) (include "norn.clientTls" .) | trim }}
-{{- $order := printf "%s REPLICAOF %s %d" $cli $v.standby.host (int $v.standby.port) -}}
+{{- $cli := printf "redis-cli -e -h %s -p %d %s" (include "norn.host" .) (int $v.service.port) (include "norn.clientTls" .) | trim -}}
 apiVersion: batch/v1
 kind: Job
 metadata:
   {{- include "norn.metadata" (list . "-standby" dict $hook) | nindent 2 }}
 spec:
-  backoffLimit: 3
+  {{- /* The order fails until the shard serves, and Kubernetes repeats it. */}}
+  backoffLimit: 10
   activeDeadlineSeconds: 600
   template:
     metadata:
@@ -18,15 +18,14 @@ spec:
       labels: {{ set (include "norn.selectorLabels" . | fromYaml) "app.kubernetes.io/component" "standby" | toJson }}
     spec:
       {{- include "norn.podBasics" . | nindent 6 }}
-      restartPolicy: Never
+      restartPolicy: OnFailure
       automountServiceAccountToken: false
       containers:
         - name: standby
           image: {{ include "norn.image" . | quote }}
           imagePullPolicy: {{ $v.image.pullPolicy }}
-          command: [sh, -c]
-          args:
-            - {{ printf "until reply=$(%s); echo \"$reply\"; [ \"${reply#OK}\" != \"$reply\" ]; do sleep 2; done" $order | replace "$(" "$$(" | quote }}
+          command: {{ $cli | splitList " " | toJson }}
+          args: {{ list "REPLICAOF" $v.standby.host (int $v.standby.port | toString) | toJson }}
           {{- if $v.auth.enabled }}
           env:
             {{- include "norn.clientEnv" . | nindent 12 }}
