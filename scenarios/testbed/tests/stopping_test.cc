@@ -18,6 +18,7 @@ TEST_P(Stopping, ShutdownSucceedsWhileTheAofIsSwitchedOff) {
   host.Start();
   ASSERT_TRUE(Await([&host] { return host.serving(); }));
   host.disk().SlowDown(Duration::Millis(10));
+  host.ExpectEnd(true);
   bool ended = false;
   world_.Start(world_.AddNode({.name = "operator"}), [&](env::Env& env) {
     Wire wire(Address(0));
