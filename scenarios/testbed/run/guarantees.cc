@@ -3,9 +3,14 @@
 #include <array>
 #include <string>
 #include <utility>
+#include <vector>
+#include "absl/strings/str_split.h"
+#include "engine/base/number.h"
+#include "engine/base/words.h"
 #include "scenarios/testbed/run/fault_costs.h"
 #include "scenarios/testbed/spec/check_choice.h"
 #include "scenarios/testbed/spec/shard_zones.h"
+#include "scenarios/testbed/spec/story_options.h"
 
 namespace norn::scenarios {
 namespace {
@@ -13,6 +18,20 @@ namespace {
 bool IsNonZero(const Drawn& drawn, std::string_view option) {
   const std::string value = drawn.Option(option);
   return !value.empty() && value != "0";
+}
+
+// Returns the node timeout, or a longer one that a step `send` sets. A step `set` does not count,
+// because the checkers know it as a disruption.
+Duration LongestNodeTimeout(const Scenario& scenario, const Drawn& drawn) {
+  Duration longest = drawn.node_timeout;
+  for (const std::string& step : scenario.drill.steps) {
+    const std::vector<std::string> words = absl::StrSplit(step, ' ', absl::SkipEmpty());
+    for (size_t i = 2; i < words.size() && words[1] == "send"; ++i) {
+      if (WordIs(words[i - 1], kNodeTimeoutOption))
+        longest = std::max(longest, Duration::Millis(ParseInt64(words[i]).value_or(0)));
+    }
+  }
+  return longest;
 }
 
 WriteChecker::Settings WriteSettingsOf(const Scenario& scenario, const Drawn& drawn, size_t nodes) {
@@ -29,7 +48,7 @@ WriteChecker::Settings WriteSettingsOf(const Scenario& scenario, const Drawn& dr
     return settings;
   }
   // A start (2 s), a lease that must run out, an election, and a full sync.
-  settings.recovery = drawn.node_timeout * 2 + Duration::Seconds(4);
+  settings.recovery = LongestNodeTimeout(scenario, drawn) * 2 + Duration::Seconds(4);
   return settings;
 }
 
