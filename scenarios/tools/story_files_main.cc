@@ -56,7 +56,9 @@ std::optional<Scenario> LoadScenario(const std::string& path, ScenarioUse use) {
     if (use == ScenarioUse::kList && choice.name == release) continue;
     for (const std::string& value : choice.values) {
       if (choice.name == kNodeTimeoutOption && value == kUnsetNodeTimeout) continue;
-      if (choice.name == "appendonly" && value == kRealDefaults) continue;
+      if (value == kRealDefaults &&
+          (choice.name == "appendonly" || choice.name == "target-sync-replicas"))
+        continue;
       const absl::Status status = CheckNodeOption(choice.name, value);
       if (status.ok()) continue;
       fmt::print(stderr, "norn-sim: {}:{}: node.options: {}\n", path, choice.line,

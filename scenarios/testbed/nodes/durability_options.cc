@@ -16,6 +16,9 @@ using NamedValue = ServerOptions::value_type;
 // No option of a node. Its value lists the options that ResolveRealDefaults has added, as name=value between commas.
 constexpr std::string_view kResolvedMark = "defaults";
 
+// Either asks for the real defaults with the value kRealDefaults, so the other can be set.
+constexpr const char* kDerivedOptions[] = {"appendonly", "target-sync-replicas"};
+
 bool HasOption(const ServerOptions& options, std::string_view name) {
   return std::ranges::count(options, name, &NamedValue::first) > 0;
 }
@@ -25,7 +28,10 @@ std::string MarkOf(const NamedValue& option) { return option.first + '=' + optio
 }  // namespace
 
 void ResolveRealDefaults(bool is_cluster, bool mixes_releases, ServerOptions* drawn) {
-  if (std::erase(*drawn, NamedValue("appendonly", kRealDefaults)) == 0) return;
+  size_t asked = 0;
+  for (const char* const name : kDerivedOptions)
+    asked += std::erase(*drawn, NamedValue(name, kRealDefaults));
+  if (asked == 0) return;
   config::Options options;
   if (!HasOption(*drawn, "save"))
     drawn->emplace_back("save", config::Format(*config::FindOption("save"), options));
@@ -33,7 +39,7 @@ void ResolveRealDefaults(bool is_cluster, bool mixes_releases, ServerOptions* dr
   for (const auto& [name, value] : *drawn) net::SetOption(name, value, options).IgnoreError();
   config::Settle(options);
   std::string mark = ",";
-  for (const char* const name : {"appendonly", "target-sync-replicas"}) {
+  for (const char* const name : kDerivedOptions) {
     if (mixes_releases || HasOption(*drawn, name)) continue;
     mark += MarkOf(drawn->emplace_back(name, config::Format(*config::FindOption(name), options)));
   }

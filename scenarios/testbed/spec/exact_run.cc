@@ -14,7 +14,12 @@ namespace norn::scenarios {
 bool IsAlwaysSynchronous(const Scenario& scenario) {
   const std::vector<OptionChoice>& options = scenario.node.options;
   const auto target = std::ranges::find(options, "target-sync-replicas", &OptionChoice::name);
-  if (target != options.end()) return std::ranges::count(target->values, "0") == 0;
+  if (target != options.end()) {
+    // The default is 0 in a cache, and beside an older release.
+    return std::ranges::none_of(target->values, [](const std::string& value) {
+      return value == "0" || value == "default";
+    });
+  }
   const auto log = std::ranges::find(options, "appendonly", &OptionChoice::name);
   return log != options.end() && log->values == std::vector<std::string>{"default"} &&
          !scenario.HasReleases();
