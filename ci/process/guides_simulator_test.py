@@ -23,19 +23,20 @@ def read(reader, name):
 
 class Guides(GuideCase):
     def test_what_a_fault_costs(self):
-        reader = self.guide("testbed.md", replace={**HERE, "--faults kill,host ": ""})
+        reader = self.guide("testbed.md", replace={**HERE, "--faults kill,partition ": ""})
         # ci/package asks about the upgrade.
         reader.program("norn-sim", '[[ $1 == whatif ]] && set -- "$@" --seeds 1..1 --faults zone,partition --no-advice\n'
                        f'exec {shlex.quote(NORN_SIM)} "$@"')
         said = reader.finish()
         self.assertRegex(said, rf"lost zone +{NODE_TIMEOUT_OUTAGE} s \(1\)")
         self.assertRegex(said, rf"Valkey columns are a model[^$]*lost zone +[6-9]\.\d+ s / .* {NODE_TIMEOUT_OUTAGE} s / ")
+        self.assertRegex(said, r"partition +[\d.]+ s / [\d.]+ s +[1-9]\d* / \d+ +[\d.]+ s / [\d.]+ s +0 / 0")
         self.assertIn('simulated-server = "valkey"', read(reader, "both/valkey/zone-1.toml"))
         self.assertIn("would replace a Sentinel set", said)
         self.assertEqual(json.loads(read(reader, "last.json"))["nodes"], 6)
         self.assertEqual(len(ElementTree.fromstring(read(reader, "out.xml")).findall(".//testcase")), 2)
         self.assertIsNotNone(ElementTree.fromstring(read(reader, "run.xml")).find(".//property[@name='worst_outage_s']"))
-        self.assertRegex(said, rf"seed=3 .* outage_s={NODE_TIMEOUT_OUTAGE} lost=\d+ result=pass")
+        self.assertRegex(said, rf"seed=3 .* outage_s={NODE_TIMEOUT_OUTAGE} lost=0 result=pass")
 
     def test_an_application_against_faults(self):
         reader = self.guide("serve.md", exits={"pytest": 1})

@@ -47,7 +47,7 @@ class Testbed(unittest.TestCase):
         self.assertEqual(json.loads(self.sim("explain", "night.log", "--json", "--exit-code").stdout)["state"], "served")
 
     def test_run_gives_the_figures_of_whatif_for_its_files(self):
-        study = json.loads(self.sim("whatif", *SMALL, "--faults", "partition,restart", "--report", "out", "--json").stdout)
+        study = json.loads(self.sim("whatif", *SMALL, "--set", "target-sync-replicas=0", "--faults", "partition,restart", "--report", "out", "--json").stdout)
         self.assertEqual([advice["setting"] for advice in study["advice"]][-1:], ["target-sync-replicas 1"])
         for fault in study["faults"]:
             worst = fault["outage"]["worst"]
@@ -59,6 +59,18 @@ class Testbed(unittest.TestCase):
                 self.assertEqual(run["writes_lost"], fault["lost"]["all"][worst["seed"] - 1]["writes"])
         nodes = self.sim("serve", story, "--port", "0", "--stepped", "--run", "redis-cli -p $NORN_CONTROL nodes").stdout
         self.assertEqual([node["zone"] for node in json.loads(nodes)], list("abccab"))
+
+    def test_each_server_has_its_own_defaults(self):
+        self.write("valkey.conf", "cluster-enabled yes\nappendonly yes\n")
+        servers = json.loads(self.sim("whatif", *SMALL, "--config", "valkey.conf", "--server", "both", "--faults", "partition", "--no-advice",
+                                      "--json", "--report", "out").stdout)["servers"]
+        self.assertGreater(servers["valkey"]["faults"][0]["lost"]["p50"]["writes"], 0)
+        self.assertEqual(servers["valkey"]["options_left_out"], [])
+        self.assertEqual(servers["norn"]["faults"][0]["lost"]["worst"]["writes"], 0)
+        self.assertEqual(servers["norn"]["options"]["target-sync-replicas"], "1")
+        worst = servers["norn"]["faults"][0]["outage"]["worst"]
+        run = json.loads(self.sim("run", f"out/norn/partition-{worst['seed']}.toml", "--max-lost", "0", "--json").stdout)["runs"][0]
+        self.assertAlmostEqual(run["outage_s"], worst["seconds"], delta=0.0015)
 
     def test_a_worse_cluster_fails_against_its_baseline_and_no_secret_is_written(self):
         self.write("valkey.conf", "cluster-enabled yes\r\nrequirepass hunter2\r\nmasterauth hunter2\r\n", "utf-16")
@@ -140,7 +152,7 @@ class Testbed(unittest.TestCase):
 
     def test_the_shard_that_replaces_sentinel_fails_over_and_passes_all_checks(self) -> None:
         self.write("sentinel.conf", "sentinel monitor shop 192.0.2.1 6379 2\n")
-        said = self.sim("whatif", "--config", "sentinel.conf", *SMALL, "--endpoints", "2", "--set", "target-sync-replicas=1", "--faults",
+        said = self.sim("whatif", "--config", "sentinel.conf", *SMALL, "--endpoints", "2", "--faults",
                         "host,restart", "--writes-per-second", "50", "--max-outage", "2s", "--max-lost", "0", "--no-advice", "--report", "out").stdout
         self.assertIn("would replace a Sentinel set: 5 nodes (with 1 witness and 2 endpoint-only nodes) in 1 shard", said)
         self.assertIn("Sentinel itself is not modelled", said)

@@ -215,7 +215,7 @@ def cause_opens(out: TextIO) -> list[str]:
     """Problems, empty when the page of a run that passes and loses writes opens on the cause."""
     folder = "build/ci/pages/whatif"
     run = replay.norn_sim("release", "whatif", "--faults", "partition", "--seeds", "1..1", "--set", "cluster-node-timeout=1000", "--set",
-                          "repl-diskless-sync-delay=0", "--no-advice", "--json", "--report", folder)
+                          "repl-diskless-sync-delay=0", "--set", "target-sync-replicas=0", "--no-advice", "--json", "--report", folder)
     out.write(run.stderr)
     if run.returncode != 0:
         return [f"whatif ended with {run.returncode}"]

@@ -17,7 +17,7 @@ from typing import Any, NamedTuple, Sequence
 sys.path.append(os.path.dirname(os.path.dirname(os.path.abspath(__file__))))
 import tree
 from durability_hosts import UNSHARE
-from failover_run import LAYOUTS, Layout
+from failover_run import LAYOUTS, NORN_OPTIONS, Layout
 
 sys.path.insert(0, os.path.join(tree.ROOT, "ci", "process"))
 from harness import NORN  # noqa: E402
@@ -63,7 +63,8 @@ def servers_of(layout: Layout) -> Sequence[str]:
 
 
 def predict(layout: Layout, server: str) -> dict[str, Figures]:
-    settings = [word for name, value in layout.options().items() for word in ("--set", f"{name}={value}")]
+    options = {**(NORN_OPTIONS if server == "norn" else {}), **layout.options()}  # those of the real nodes
+    settings = [word for name, value in options.items() for word in ("--set", f"{name}={value}")]
     argv = [NORN_SIM, "whatif", "--server", server, "--nodes", "-", *settings, "--faults", ",".join(layout.faults), "--seeds", "1..9",
             "--writes-per-second", "75", "--no-advice", "--json"]
     done = subprocess.run(argv, input=listing(layout), capture_output=True, text=True, check=False)

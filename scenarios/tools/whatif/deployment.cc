@@ -11,7 +11,6 @@
 #include "engine/base/plain_text.h"
 #include "engine/base/status.h"
 #include "engine/base/words.h"
-#include "engine/config/node_timeout.h"
 #include "net/status/tool/bundle.h"
 #include "scenarios/testbed/spec/story_options.h"
 #include "scenarios/tools/explain/entry/json_input.h"
@@ -65,6 +64,10 @@ class DeploymentReader {
     return fmt::format("{}/{}", flags_.bundle, name);
   }
   bool is_listed() const { return !listing_path_.empty(); }
+  OptionSource source() const {
+    return !flags_.bundle.empty() && flags_.config.empty() ? OptionSource::kBundle
+                                                           : OptionSource::kFile;
+  }
 
   // ---- the inputs ----
 
@@ -105,8 +108,7 @@ class DeploymentReader {
 
   absl::Status ReadConfigs() {
     std::vector<std::string> paths = flags_.config;
-    if (paths.empty() && !flags_.bundle.empty())
-      paths = {InBundle(net::status::kBundleSettingsFile)};
+    if (source() == OptionSource::kBundle) paths = {InBundle(net::status::kBundleSettingsFile)};
     for (const std::string& path : paths) {
       absl::StatusOr<std::string> bytes = files_.read_file(path);
       // The loader expands a pattern.
@@ -138,7 +140,7 @@ class DeploymentReader {
       if (std::exchange(is_include, true)) return files_.read_file(path);
       return config_;
     };
-    absl::StatusOr<SiteOptions> options = ReadSiteOptions(config_path_, settings, files);
+    absl::StatusOr<SiteOptions> options = ReadSiteOptions(config_path_, settings, files, source());
     if (!options.ok()) return options.status();
     options_ = *std::move(options);
     const bool is_synchronous = options_.ValueOf("target-sync-replicas") != "0" ||
@@ -157,11 +159,11 @@ class DeploymentReader {
 
   // All simulated data nodes get the same options, so real ones that differ are another deployment.
   absl::Status CompareNodesOfBundle() {
-    if (flags_.bundle.empty() || !flags_.config.empty()) return absl::OkStatus();
+    if (source() != OptionSource::kBundle) return absl::OkStatus();
     const std::string pattern = InBundle(fmt::format("{}/*/{}", net::status::kBundleNodesDirectory,
                                                      net::status::kBundleSettingsFile));
     for (const std::string& path : files_.glob(pattern)) {
-      const absl::StatusOr<SiteOptions> other = ReadSiteOptions(path, flags_.set, files_);
+      const absl::StatusOr<SiteOptions> other = ReadSiteOptions(path, flags_.set, files_, source());
       if (!other.ok()) return other.status();
       if (!other->holds_data) continue;
       std::map<std::string, std::string> either = other->simulated;
@@ -202,11 +204,7 @@ class DeploymentReader {
 
   absl::Status ChooseKind() {
     if (sentinel_ || (options_.standalone && !is_listed() && flags_.shards.value_or(1) == 1)) {
-      options_.simulated["cluster-single-shard"] = "yes";
-      if (!options_.sets_node_timeout) {
-        options_.simulated[std::string(kNodeTimeoutOption)] =
-            std::to_string(config::kShortNodeTimeoutMs);
-      }
+      options_.Set("cluster-single-shard", "yes");
       NoteReplacement();
     } else if (options_.standalone) {
       notes_.emplace_back(

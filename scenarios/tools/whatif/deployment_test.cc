@@ -30,8 +30,7 @@ class DeploymentTest : public ::testing::Test {
                        id, flags, flags.starts_with("slave") ? std::string(40, '1') : "-", slots);
   }
 
-  // Returns "LAYOUT; OPTIONS; NOTES", or "refused: WHY".
-  std::string Read(const DeploymentFlags& flags) const {
+  absl::StatusOr<Deployment> Find(const DeploymentFlags& flags) const {
     const auto read = [this](const std::string& path) -> absl::StatusOr<std::string> {
       if (!files_.contains(path)) return absl::NotFoundError("not there");
       return files_.at(path);
@@ -43,7 +42,25 @@ class DeploymentTest : public ::testing::Test {
       }
       return paths;
     };
-    const absl::StatusOr<Deployment> found = ReadDeployment(flags, {read, glob, "/"});
+    return ReadDeployment(flags, {read, glob, "/"});
+  }
+
+  // Returns the options of the scenario that decide what a failure loses.
+  std::string DurabilityOfNodes(const DeploymentFlags& flags,
+                                Question question = Question::kKill) const {
+    const Deployment found = Find(flags).value();
+    const Scenario story = StoryOf({found.site, found.options}, question, 1);
+    std::vector<std::string> options;
+    for (const OptionChoice& option : story.node.options) {
+      if (option.name == "appendonly" || option.name.contains("sync-"))
+        options.push_back(option.name + "=" + option.values[0]);
+    }
+    return fmt::format("{}", fmt::join(options, " "));
+  }
+
+  // Returns "LAYOUT; OPTIONS; NOTES", or "refused: WHY".
+  std::string Read(const DeploymentFlags& flags) const {
+    const absl::StatusOr<Deployment> found = Find(flags);
     if (!found.ok()) return fmt::format("refused: {}", MessageOf(found.status()));
     std::string text =
         StoryOf({found->site, found->options}, Question::kKill, 1).cluster.layout + ";";
@@ -103,7 +120,7 @@ TEST_F(DeploymentTest, TheFileOfOneReplicaForbidsNoFailoverOfAnother) {
 }
 
 TEST_F(DeploymentTest, TheFileOfAReplicaThatIsNeverElectedIsRefusedOrNamed) {
-  files_["/shard.conf"] += "target-sync-replicas 1\nsync-eligible no\n";
+  files_["/shard.conf"] += "sync-eligible no\n";
   EXPECT_THAT(Read({.config = {"/shard.conf"}}),
               StartsWith("refused: /shard.conf has sync-eligible no"));
   files_["/valkey.conf"] += "slave-priority 0\n";
@@ -127,6 +144,50 @@ TEST_F(DeploymentTest, ABundleHasTheRolesAndItsDataNodesMustAgree) {
   EXPECT_THAT(Read({.bundle = "/b"}), HasSubstr("differ in appendonly"));
   EXPECT_THAT(Read({.set = {"appendonly=no"}, .bundle = "/b"}), StartsWith("a b,"));
   EXPECT_THAT(Read({.bundle = "/c"}), HasSubstr("no bundle of a cluster"));
+}
+
+TEST_F(DeploymentTest, NodesChooseTheProtectionsThatAreOnByDefault) {
+  const std::string both = "appendonly=default target-sync-replicas=default";
+  EXPECT_EQ(DurabilityOfNodes({}), both);
+  EXPECT_EQ(DurabilityOfNodes({.config = {"/shard.conf"}}), both);
+  EXPECT_EQ(DurabilityOfNodes({.config = {"/sentinel.conf"}}), both);
+  EXPECT_EQ(DurabilityOfNodes({.config = {"/valkey.conf"}}),
+            "appendonly=yes target-sync-replicas=default");
+  EXPECT_EQ(DurabilityOfNodes({.config = {"/valkey.conf"}, .shards = 3}),
+            "appendonly=yes target-sync-replicas=default");
+  // The nodes do not get the policy.
+  EXPECT_EQ(DurabilityOfNodes({.set = {"maxmemory-policy=allkeys-lru"}}),
+            "appendonly=no target-sync-replicas=0");
+  EXPECT_EQ(DurabilityOfNodes({.set = {"appendonly=yes", "target-sync-replicas=1"}}),
+            "appendonly=yes sync-unclean-recovery=yes target-sync-replicas=1");
+}
+
+TEST_F(DeploymentTest, TheLastReleaseHasItsOwnDefaultsIfItStartsWithThem) {
+  EXPECT_EQ(DurabilityOfNodes({}, Question::kUpgrade),
+            "appendonly=default target-sync-replicas=default");
+  EXPECT_EQ(DurabilityOfNodes({.set = {"min-sync-replicas=1"}}, Question::kUpgrade),
+            "appendonly=default min-sync-replicas=1 target-sync-replicas=1");
+}
+
+TEST_F(DeploymentTest, ABundleKeepsTheValuesOfItsNodes) {
+  files_["/b/nodes.conf"] = files_["/nodes"];
+  files_["/b/status.json"] = R"({"nodes":[]})";
+  files_["/b/norn.conf"] = files_["/b/nodes/1/norn.conf"] = files_["/shard.conf"];
+  EXPECT_EQ(DurabilityOfNodes({.bundle = "/b"}), "appendonly=no target-sync-replicas=0");
+  EXPECT_THAT(Read({.bundle = "/b"}), HasSubstr("cluster-node-timeout=15000"));
+  EXPECT_EQ(DurabilityOfNodes({.set = {"appendonly=yes"}, .bundle = "/b"}),
+            "appendonly=yes target-sync-replicas=0");
+  EXPECT_EQ(DurabilityOfNodes({.config = {"/shard.conf"}, .bundle = "/b"}),
+            "appendonly=default target-sync-replicas=default");
+
+  files_["/b/norn.conf"] = files_["/b/nodes/1/norn.conf"] =
+      "cluster-enabled yes\nappendonly yes\ntarget-sync-replicas 1\n";
+  const SiteOptions of_norn = Find({.bundle = "/b"}).value().options;
+  EXPECT_EQ(of_norn.ValueOf("target-sync-replicas"), "1");
+  const SiteOptions of_valkey = OptionsOfValkey(of_norn);
+  EXPECT_EQ(of_valkey.ValueOf("appendonly"), "yes");
+  EXPECT_EQ(of_valkey.ValueOf("target-sync-replicas"), "0");
+  EXPECT_TRUE(of_valkey.left_out.empty());
 }
 
 TEST_F(DeploymentTest, ASentinelSetBecomesOneShard) {

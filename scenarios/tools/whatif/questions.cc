@@ -3,6 +3,7 @@
 #include <fmt/format.h>
 
 #include <algorithm>
+#include <map>
 #include <numeric>
 #include <string>
 #include <utility>
@@ -10,7 +11,7 @@
 #include "engine/base/check.h"
 #include "engine/base/number.h"
 #include "engine/base/prng.h"
-#include "engine/config/node_timeout.h"
+#include "scenarios/testbed/nodes/durability_options.h"
 #include "scenarios/testbed/nodes/server.h"
 #include "scenarios/testbed/nodes/valkey_bus_link.h"
 #include "scenarios/testbed/spec/shard_zones.h"
@@ -46,6 +47,27 @@ Duration DataTimeOf(const Setting& setting) {
   return setting.data.load_time() * 2 + setting.data.full_sync_time();
 }
 
+// Leaves a derived option unset, because a default does not act like an equal value that is set: some waits are longer under the short node
+// timeout, and the last release has other defaults. A protection that is off stays set, as the nodes may lack the option that turns it off.
+std::map<std::string, std::string> NodeOptionsOf(SiteOptions options, Question question) {
+  // The last release starts with min-sync-replicas only if target-sync-replicas is set.
+  if (question == Question::kUpgrade && options.ValueOf("min-sync-replicas") != "0")
+    options.Set("target-sync-replicas", options.ValueOf("target-sync-replicas"));
+  std::map<std::string, std::string> values = options.simulated;
+  if (options.single_shard() && options.IsDerived(kNodeTimeoutOption))
+    values[std::string(kNodeTimeoutOption)] = kUnsetNodeTimeout;
+  bool has_real_defaults = false;
+  for (const auto& [name, off] : {std::pair("appendonly", "no"), {"target-sync-replicas", "0"}}) {
+    if (!options.IsDerived(name) || options.ValueOf(name) == off) continue;
+    values[name] = kRealDefaults;
+    has_real_defaults = true;
+  }
+  // Without the real defaults, a scenario that does not name this option has it off.
+  if (!has_real_defaults && options.ValueOf("target-sync-replicas") != "0")
+    values["sync-unclean-recovery"] = options.ValueOf("sync-unclean-recovery");
+  return values;
+}
+
 void AddModelOptions(const Setting& setting, std::vector<OptionChoice>& options) {
   const auto add = [&options](std::string_view name, const auto& value) {
     options.push_back({std::string(name), {fmt::to_string(value)}});
@@ -68,19 +90,13 @@ int64_t ClientsOf(const Setting& setting) {
                              kClientsMax);
 }
 
-Scenario CalmStory(const Setting& setting) {
+Scenario CalmStory(const Setting& setting, Question question) {
   Scenario story;
   // What holds under any options; outages and losses are measured, not judged.
   story.checks = {"one_claimant", "one_writer", "one_order", "slots_served"};
   if (setting.valkey) story.checks = {"slots_served"};  // the others are promises of norn
-  // Some waits are longer under the short default than with an equal timeout that is set.
-  const bool has_short_default = setting.options.single_shard() &&
-                                 !setting.options.sets_node_timeout &&
-                                 NodeTimeoutOf(setting).millis() == config::kShortNodeTimeoutMs;
-  for (const auto& [name, value] : setting.options.simulated) {
-    const bool is_unset = has_short_default && name == kNodeTimeoutOption;
-    story.node.options.push_back({name, {is_unset ? std::string(kUnsetNodeTimeout) : value}});
-  }
+  for (const auto& [name, value] : NodeOptionsOf(setting.options, question))
+    story.node.options.push_back({name, {value}});
   AddModelOptions(setting, story.node.options);
   ShardZones zones;
   for (const Site::Shard& shard : setting.site.shards) {
@@ -163,7 +179,7 @@ Setting SettingOfValkey(Setting setting) {
 }
 
 Scenario StoryOf(const Setting& setting, Question question, uint64_t seed) {
-  Scenario story = CalmStory(setting);
+  Scenario story = CalmStory(setting, question);
   story.name = RowOf(question).name;
   story.description = RowOf(question).doc;
   story.seed = static_cast<int64_t>(seed);

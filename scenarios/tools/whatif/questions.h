@@ -53,7 +53,7 @@ struct Setting {
   std::string_view server() const { return valkey ? "valkey" : "norn"; }
 };
 
-// Leaves out the nodes and options that only norn has.
+// Gives the nodes Valkey's defaults, and leaves out the nodes and options that only norn has.
 Setting SettingOfValkey(Setting setting);
 
 // The seed chooses the victim, the most exposed first, and the moment.

@@ -9,14 +9,15 @@
 
 #include "engine/base/check.h"
 #include "engine/base/status.h"
-#include "engine/config/durability.h"
-#include "engine/config/node_timeout.h"
+#include "engine/config/config.h"
 #include "engine/config/table.h"
 #include "engine/config/words.h"
 #include "scenarios/testbed/spec/story_options.h"
 
 namespace norn::scenarios {
 namespace {
+
+constexpr const char* kSyncTargetOption = "target-sync-replicas";
 
 constexpr int64_t kTimeoutMsMin = 100;
 constexpr int64_t kTimeoutMsMax = 60'000;
@@ -133,6 +134,36 @@ absl::Status Apply(const std::string& setting, config::Options& options) {
   return absl::InvalidArgumentError(fmt::format("--set {}: {}", row->name, reason));
 }
 
+bool IsDerivedIn(const config::Options& options, const config::Row& row) {
+  return row.derived() != nullptr && (options.*row.derived()).value != config::DerivedValue::kSet;
+}
+
+// Sets each option that norn would derive to the default of its row, which is Valkey's.
+void SetRowDefaults(config::Options& options) {
+  for (const config::Row& row : config::OptionTable()) {
+    if (!IsDerivedIn(options, row)) continue;
+    const std::vector<std::string> words = {config::Format(row, config::Defaults())};
+    const config::Reason reason = config::Assign(row, words, options);
+    CHECK(reason.empty());
+  }
+}
+
+// A scenario that does not name these has other values than a real node.
+bool IsAlwaysSimulated(const config::Row& row) {
+  return row.name == "appendonly" || row.name == kNodeTimeoutOption || row.name == "save" ||
+         row.name == kSyncTargetOption;
+}
+
+// Brings the simulated options that norn can derive up to date with `of_norn`.
+void CopyDerivable(SiteOptions& site) {
+  for (const config::Row& row : config::OptionTable()) {
+    if (row.derived() == nullptr || !WhyLeftOut(row).empty()) continue;
+    const std::string name(row.name), value = config::Format(row, site.of_norn.value());
+    site.simulated.erase(name);
+    if (IsAlwaysSimulated(row) || value != site.ValueOf(name)) site.simulated[name] = value;
+  }
+}
+
 void NoteDirectives(const config::Config& config, SiteOptions& site) {
   if (!config.users.empty()) site.left_out[std::string(kOfAccess)].emplace_back("user");
   if (!config.renames.empty()) site.left_out[std::string(kOfAccess)].emplace_back("rename-command");
@@ -157,17 +188,36 @@ std::string SiteOptions::ValueOf(const std::string& name) const {
   return config::Format(*row, config::Defaults());
 }
 
+void SiteOptions::Set(const std::string& name, const std::string& value) {
+  simulated[name] = value;
+  if (!of_norn) return;
+  const absl::Status applied = Apply(name + "=" + value, *of_norn);
+  CHECK(applied.ok());
+  config::Settle(*of_norn);
+  CopyDerivable(*this);
+}
+
+bool SiteOptions::IsDerived(std::string_view name) const {
+  const config::Row* const row = config::FindOption(name);
+  CHECK(row != nullptr);
+  return of_norn && IsDerivedIn(*of_norn, *row);
+}
+
 absl::StatusOr<SiteOptions> ReadSiteOptions(const std::string& file,
                                             const std::vector<std::string>& settings,
-                                            const config::FileAccess& files) {
+                                            const config::FileAccess& files, OptionSource source) {
   config::CommandLine line;
   const absl::StatusOr<config::Config> plain = config::Load(line, "", files);
   CHECK(plain.ok());
   if (!file.empty()) line.file = file;
   absl::StatusOr<config::Config> config = config::Load(line, "", files);
   if (!config.ok()) return WithoutTheLine(config.status());
+  const bool fixes_a_default =
+      std::ranges::any_of(config::OptionTable(), [&](const config::Row& row) {
+        return row.derived() != nullptr && !IsDerivedIn(config->options, row);
+      });
   // What a failed copy leaves would give the figures of the defaults.
-  if (!file.empty() && config->options == plain->options) {
+  if (!file.empty() && config->options == plain->options && !fixes_a_default) {
     return absl::InvalidArgumentError(file + ": changes no option; is it the right file?");
   }
   // cluster-enabled may be on the server's command line.
@@ -180,35 +230,31 @@ absl::StatusOr<SiteOptions> ReadSiteOptions(const std::string& file,
   for (const std::string& setting : settings) {
     if (const absl::Status status = Apply(setting, config->options); !status.ok()) return status;
   }
-  // The file may be Valkey's, so what it does not say is off, as there.
-  if (!config::IsAppendOnlySet(config->options))
-    Apply("appendonly=no", config->options).IgnoreError();
-  if (!config::IsSyncTargetSet(config->options))
-    Apply("target-sync-replicas=0", config->options).IgnoreError();
-  config::Settle(config->options);
-  const int64_t timeout_ms = config->options.cluster_node_timeout;
+  config::Options& options = config->options;
+  if (source == OptionSource::kBundle) SetRowDefaults(options);
+  // Every simulated deployment is a cluster, and has the defaults of one.
+  const bool says_cluster = std::exchange(options.cluster_enabled, true);
+  config::Settle(options);
+  const int64_t timeout_ms = options.cluster_node_timeout;
   if (timeout_ms < kTimeoutMsMin || timeout_ms > kTimeoutMsMax) {
     return absl::InvalidArgumentError(fmt::format("{} is {}; {} to {} can be simulated",
                                                   kNodeTimeoutOption, timeout_ms, kTimeoutMsMin,
                                                   kTimeoutMsMax));
   }
-  config::Options& options = config->options;
   if (options.endpoint_port != 0) options.endpoint_port = kSimulatedEndpointPort;
   SiteOptions site;
   site.elastic_shards = static_cast<size_t>(options.elastic_shards.least);
   site.elastic_replicas = static_cast<size_t>(options.elastic_replicas);
-  site.standalone = !file.empty() && !options.cluster_enabled && !has_cluster_options &&
+  site.standalone = !file.empty() && !says_cluster && !has_cluster_options &&
                     !options.cluster_single_shard && site.elastic_shards == 0;
-  site.sets_node_timeout = config::IsNodeTimeoutSet(options);
+  site.of_norn = options;
+  site.source = source;
   site.holds_data = !options.cluster_witness && !options.endpoint_only;
   for (const config::Row& row : config::OptionTable()) {
-    const std::string value = config::Format(row, config->options);
-    // Simulated nodes have no save points unless they are told.
-    const bool always = row.name == "save" || row.name == kNodeTimeoutOption;
+    const std::string value = config::Format(row, options);
     // The first is a story's own; the second follows from it.
     if (row.name == "cluster-enabled" || row.name == "databases") continue;
-    const config::Options& usual = row.name == "appendonly" ? config::Defaults() : plain->options;
-    if (!always && value == config::Format(row, usual)) continue;
+    if (!IsAlwaysSimulated(row) && value == config::Format(row, plain->options)) continue;
     if (const std::string_view why = WhyLeftOut(row); why.empty()) {
       site.simulated.emplace(row.name, value);
     } else {
@@ -220,9 +266,18 @@ absl::StatusOr<SiteOptions> ReadSiteOptions(const std::string& file,
 }
 
 SiteOptions OptionsOfValkey(SiteOptions options) {
-  for (const char* const name :
-       {"cluster-single-shard", "durability-max-lag", "endpoint-port", "endpoint-timeout",
-        "min-sync-replicas", "rdb-write-version", "sync-eligible", "target-sync-replicas"}) {
+  if (options.of_norn) {
+    SetRowDefaults(*options.of_norn);
+    CopyDerivable(options);
+    options.of_norn.reset();
+  }
+  // Valkey acts as with 0. A bundle does not tell norn's default of 1 from a 1 that is set.
+  const std::string target = options.ValueOf(kSyncTargetOption);
+  if (target == "0" || (target == "1" && options.source == OptionSource::kBundle))
+    options.simulated.erase(kSyncTargetOption);
+  for (const char* const name : {"cluster-single-shard", "durability-max-lag", "endpoint-port",
+                                 "endpoint-timeout", "min-sync-replicas", "rdb-write-version",
+                                 "sync-eligible", "sync-unclean-recovery", kSyncTargetOption}) {
     if (options.simulated.erase(name) > 0)
       options.left_out["only norn has them"].emplace_back(name);
   }

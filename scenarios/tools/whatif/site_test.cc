@@ -174,7 +174,8 @@ TEST(SiteOptions, AreThoseThatBearOnFailovers) {
           .value();
   EXPECT_THAT(options.simulated,
               ElementsAre(Pair("appendonly", "yes"), Pair("cluster-node-timeout", "3000"),
-                          Pair("min-replicas-to-write", "1"), Pair("save", "")));
+                          Pair("min-replicas-to-write", "1"), Pair("save", ""),
+                          Pair("target-sync-replicas", "1")));
   EXPECT_THAT(options.left_out,
               ElementsAre(Pair("addresses and files", ElementsAre("port")),
                           Pair("passwords, users and TLS",
@@ -183,6 +184,53 @@ TEST(SiteOptions, AreThoseThatBearOnFailovers) {
   EXPECT_THAT(options.notes, IsEmpty());
   EXPECT_THAT(MessageOf(OptionsOfFile("").status()), HasSubstr("changes no option"));
   EXPECT_EQ(OptionsOfFile("port 1").value().simulated.at("save"), "3600 1 300 100 60 10000");
+}
+
+std::string DurabilityOf(const SiteOptions& options) {
+  return options.ValueOf("appendonly") + " " + options.ValueOf("target-sync-replicas");
+}
+
+TEST(SiteOptions, HaveTheDefaultsOfNornInACluster) {
+  for (const auto& [file, durability] : {std::pair("cluster-enabled yes", "yes 1"),
+                                         {"port 7000", "yes 1"},
+                                         {"appendonly no", "no 1"},
+                                         {"target-sync-replicas 0", "yes 0"},
+                                         {"dbfilename other.rdb", "no 1"},
+                                         {"save \"\"", "no 0"},
+                                         {"maxmemory-policy allkeys-lru", "no 0"},
+                                         {"cluster-replica-validity-factor 0", "yes 0"}}) {
+    EXPECT_EQ(DurabilityOf(OptionsOfFile(file).value()), durability) << file;
+  }
+  EXPECT_EQ(DurabilityOf(OptionsOfFile("port 7000", {"save="}).value()), "no 0");
+  EXPECT_EQ(DurabilityOf(OptionsOfFile("save \"\"", {"appendonly=yes"}).value()), "yes 1");
+}
+
+TEST(SiteOptions, AFurtherSettingChangesDefaultsAndNoValueThatIsSet) {
+  for (const auto& [file, durability] :
+       {std::pair("save \"\"", "yes 1"), {"save \"\"\ntarget-sync-replicas 0", "yes 0"}}) {
+    SiteOptions options = OptionsOfFile(file).value();
+    options.Set("appendonly", "yes");
+    EXPECT_EQ(DurabilityOf(options), durability) << file;
+  }
+}
+
+TEST(SiteOptions, OfValkeyHaveItsDefaultsAndListOnlyWhatIsSetAsLeftOut) {
+  const SiteOptions of_norn =
+      OptionsOfFile("memory-limit 8gb\nmaxmemory 4gb\nelastic-shards 3..6").value();
+  EXPECT_EQ(of_norn.ValueOf("cluster-node-timeout"), "2000");
+  EXPECT_TRUE(of_norn.simulated.contains("repl-backlog-size"));
+  SiteOptions valkey = OptionsOfValkey(of_norn);
+  EXPECT_THAT(valkey.simulated,
+              ElementsAre(Pair("appendonly", "no"), Pair("cluster-node-timeout", "15000"),
+                          Pair("save", "3600 1 300 100 60 10000")));
+  EXPECT_EQ(valkey.left_out, of_norn.left_out);
+  valkey.Set("appendonly", "yes");
+  EXPECT_EQ(DurabilityOf(valkey), "yes 0");
+
+  valkey = OptionsOfValkey(OptionsOfFile("appendonly yes\ntarget-sync-replicas 1").value());
+  EXPECT_EQ(DurabilityOf(valkey), "yes 0");
+  EXPECT_THAT(valkey.left_out,
+              ElementsAre(Pair("only norn has them", ElementsAre("target-sync-replicas"))));
 }
 
 TEST(SiteOptions, AMistypedOptionIsNamedAndNoOtherWord) {

@@ -103,7 +103,7 @@ Advice Propose(const Study& study, const Remedy& remedy, const Finding& finding,
   Setting setting = study.setting;
   std::vector<std::string> lines;
   for (const auto& [name, value] : remedy.options) {
-    setting.options.simulated[name] = value;
+    setting.options.Set(name, value);
     lines.push_back(name + " " + value);
   }
   const std::vector<Trial> ranked = Ranked(finding.trials, remedy.helps);

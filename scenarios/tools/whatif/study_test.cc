@@ -79,6 +79,20 @@ TEST(Study, AdvisesOnlyWhatHelpedInTheRuns) {
   EXPECT_THAT(tuned.advice, IsEmpty());
 }
 
+TEST(Study, TriesAdviceWithTheDefaultsThatFollowFromIt) {
+  Study study = StudyByFormula("15000");
+  study.setting.options = ReadSiteOptions("", {"save="}, {}).value();
+  std::vector<std::string> targets;  // of the scenarios with an AOF
+  ASSERT_TRUE(FindAdvice(study, [&targets](const std::vector<Scenario>& stories) {
+    for (const Scenario& story : stories) {
+      if (OptionOfStory(story, "appendonly") == "yes")
+        targets.push_back(OptionOfStory(story, "target-sync-replicas"));
+    }
+    return PlayByFormula(stories);
+  }));
+  EXPECT_THAT(targets, ElementsAre("default", "default", "default"));
+}
+
 TEST(Study, ABoundDecides) {
   Study study = StudyByFormula("5000");
   JudgeStudy(study, {{5100, 10}, std::nullopt});
