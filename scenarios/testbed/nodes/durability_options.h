@@ -1,6 +1,6 @@
 #pragma once
 // The defaults of appendonly, target-sync-replicas and sync-unclean-recovery in a simulation. A scenario that does not name these options
-// has them off. With `appendonly = "default"` its nodes have the defaults of a real server instead, and its save points.
+// has them off. With "default" for either of the first two, its nodes have the defaults of a real server instead, and its save points.
 //
 // Checkers read the drawn options, so those hold the values that the nodes will choose. The nodes get none of them.
 
@@ -12,7 +12,7 @@ namespace norn::scenarios {
 
 inline constexpr std::string_view kRealDefaults = "default";
 
-// Replaces that value of appendonly, if the options have it. With `mixes_releases` they promise only what 0.7.0 keeps.
+// Replaces that value of appendonly or target-sync-replicas, if the options have it. With `mixes_releases` they promise only what 0.7.0 keeps.
 void ResolveRealDefaults(bool is_cluster, bool mixes_releases, ServerOptions* drawn);
 // Tells whether a node with these options has sync-unclean-recovery.
 bool RecoversUncleanly(const ServerOptions& drawn);
