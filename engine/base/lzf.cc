@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <bit>
 #include <cstring>
+#include <utility>
 
 namespace norn {
 namespace {
@@ -81,14 +82,70 @@ size_t MatchLength(std::string_view input, size_t at, size_t earlier) {
   return length;
 }
 
-// Bytes that are moved at once; what stands behind the copied ones is overwritten by the next token.
-constexpr size_t kStride = 8;
-static_assert(kLiteralsMax % kStride == 0, "room for the longest run is room for its strides");
+// Decodes the tokens of a block into a buffer of its exact size.
+class TokenReader {
+ public:
+  TokenReader(std::string_view in, std::span<char> out)
+      : in_(in.data()),
+        in_end_(in.data() + in.size()),
+        out_begin_(out.data()),
+        out_(out.data()),
+        out_end_(out.data() + out.size()) {}
 
-// Of a literal run or an earlier part of the output: `from` may overlap `to` from below by all but kStride bytes.
-void CopyByStrides(char* to, const char* from, size_t bytes) {
-  for (size_t i = 0; i < bytes; i += kStride) std::memcpy(to + i, from + i, kStride);
-}
+  // Returns false if the block is damaged.
+  bool ReadAll() {
+    while (InputLeft() > kLiteralsMax && OutputLeft() >= kCopyMax + kStride) {
+      if (!ReadToken</*kIsRoomy=*/true>()) return false;
+    }
+    while (InputLeft() > 0) {
+      if (!ReadToken</*kIsRoomy=*/false>()) return false;
+    }
+    return OutputLeft() == 0;
+  }
+
+ private:
+  // Bytes that are moved at once.
+  static constexpr size_t kStride = 8;
+
+  size_t InputLeft() const { return static_cast<size_t>(in_end_ - in_); }
+  size_t OutputLeft() const { return static_cast<size_t>(out_end_ - out_); }
+  size_t TakeByte() { return static_cast<uint8_t>(*in_++); }
+
+  // kIsRoomy: the longest token fits into both buffers. It may then write too much, which the next token overwrites.
+  template <bool kIsRoomy>
+  bool ReadToken() {
+    const size_t token = TakeByte();
+    if (token < kLiteralsMax) {
+      const size_t count = token + 1;
+      if (!kIsRoomy && (InputLeft() < count || OutputLeft() < count)) return false;
+      std::memcpy(out_, in_, kIsRoomy ? kLiteralsMax : count);
+      in_ += count;
+      out_ += count;
+      return true;
+    }
+    const bool is_long = token >> 5 == 7;
+    if (!kIsRoomy && InputLeft() < (is_long ? 2 : 1)) return false;
+    const size_t length = (token >> 5) + 2 + (is_long ? TakeByte() : 0);
+    const size_t distance = ((token & 31) << 8 | TakeByte()) + 1;
+    if (distance > static_cast<size_t>(out_ - out_begin_)) return false;
+    if (!kIsRoomy && OutputLeft() < length) return false;
+    char* const to = std::exchange(out_, out_ + length);
+    const char* const from = to - distance;
+    if (kIsRoomy && distance >= kStride) {
+      for (size_t i = 0; i < length; i += kStride) std::memcpy(to + i, from + i, kStride);
+    } else {
+      // Byte by byte: a copy may overlap itself, which is how runs are written.
+      for (size_t i = 0; i < length; ++i) to[i] = from[i];
+    }
+    return true;
+  }
+
+  const char* in_;
+  const char* const in_end_;
+  char* const out_begin_;
+  char* out_;
+  char* const out_end_;
+};
 
 }  // namespace
 
@@ -123,40 +180,7 @@ std::string_view LzfCompressor::Compress(std::string_view input, size_t bytes_ma
 }
 
 bool LzfDecompress(std::string_view compressed, std::span<char> out) {
-  size_t in = 0, made = 0;
-  while (in < compressed.size()) {
-    const size_t token = static_cast<uint8_t>(compressed[in++]);
-    if (token < kLiteralsMax) {
-      const size_t count = token + 1;
-      if (compressed.size() - in < count || out.size() - made < count) return false;
-      const bool roomy =
-          compressed.size() - in >= kLiteralsMax && out.size() - made >= kLiteralsMax;
-      if (roomy) {
-        CopyByStrides(out.data() + made, compressed.data() + in, count);
-      } else {
-        std::memcpy(out.data() + made, compressed.data() + in, count);
-      }
-      in += count;
-      made += count;
-      continue;
-    }
-    size_t length = (token >> 5) + 2;
-    const bool is_long = token >> 5 == 7;
-    if (compressed.size() - in < (is_long ? 2 : 1)) return false;
-    if (is_long) length += static_cast<uint8_t>(compressed[in++]);
-    const size_t distance = ((token & 31) << 8 | static_cast<uint8_t>(compressed[in++])) + 1;
-    if (distance > made || out.size() - made < length) return false;
-    char* const to = out.data() + made;
-    const char* const from = to - distance;
-    if (distance >= kStride && out.size() - made >= length + kStride) {
-      CopyByStrides(to, from, length);
-    } else {
-      // Byte by byte: a copy may overlap itself, which is how runs are written.
-      for (size_t i = 0; i < length; ++i) to[i] = from[i];
-    }
-    made += length;
-  }
-  return made == out.size();
+  return TokenReader(compressed, out).ReadAll();
 }
 
 }  // namespace norn

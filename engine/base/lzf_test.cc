@@ -3,6 +3,8 @@
 #include <gtest/gtest.h>
 #include <rapidcheck/gtest.h>
 
+#include <algorithm>
+#include <span>
 #include <string>
 
 namespace norn {
@@ -66,15 +68,32 @@ TEST(Lzf, CopiesOfEveryDistanceAndLengthReachTheEndAndNoFurther) {
       compressed.push_back(static_cast<char>((is_short ? length - 2 : 7) << 5));
       if (!is_short) compressed.push_back(static_cast<char>(length - 9));
       compressed.push_back(static_cast<char>(distance - 1));
-      for (const size_t literals : {0, 1, 32}) {
+      for (const size_t literals : {0, 1, 32, 320}) {
         std::string behind = compressed, whole = expected;
-        if (literals > 0) behind.push_back(static_cast<char>(literals - 1));
-        behind.append(literals, 'z');
+        for (size_t done = 0; done < literals; done += 32) {
+          const size_t run = std::min<size_t>(literals - done, 32);
+          behind.push_back(static_cast<char>(run - 1));
+          behind.append(run, 'z');
+        }
         whole.append(literals, 'z');
         EXPECT_EQ(Decompressed(behind, whole.size()), whole) << distance << " " << length;
       }
     }
   }
+}
+
+TEST(Lzf, ALongBlockWritesNothingBehindABufferOfAnySize) {
+  std::string compressed;
+  for (int i = 0; i < 4; ++i) compressed += '\x1f' + std::string(32, 'a') + "\xe0\xff\x1f";
+  constexpr size_t kBytes = size_t{4} * (32 + 264);
+  for (size_t size = 0; size < kBytes + 300; ++size) {
+    std::string out(size + 300, '?');
+    EXPECT_EQ(LzfDecompress(compressed, std::span(out).first(size)), size == kBytes) << size;
+    EXPECT_EQ(out.substr(size), std::string(300, '?')) << size;
+  }
+  compressed[35] = '\x20';  // one byte before the begin
+  std::string out(kBytes, '?');
+  EXPECT_FALSE(LzfDecompress(compressed, out));
 }
 
 RC_GTEST_PROP(LzfProperty, RoundTripsAndDoesNotDependOnWhatCameBefore, ()) {
