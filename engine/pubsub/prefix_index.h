@@ -10,8 +10,10 @@
 #include <string>
 #include <string_view>
 
+#include "absl/container/btree_map.h"
 #include "absl/container/flat_hash_map.h"
 #include "absl/hash/hash.h"
+#include "absl/strings/string_view.h"
 #include "engine/base/check.h"
 #include "engine/base/glob.h"
 #include "engine/base/pattern_slot.h"
@@ -21,7 +23,9 @@ namespace norn {
 // Debian's Abseil has its own string_view, so its default hash accepts no std::string_view.
 struct NameHash {
   using is_transparent = void;
-  size_t operator()(std::string_view name) const { return absl::HashOf(name); }
+  size_t operator()(std::string_view name) const {
+    return absl::HashOf(absl::string_view(name.data(), name.size()));
+  }
 };
 
 // Each prefix has a row of values with distinct keys.
@@ -40,10 +44,10 @@ class PrefixIndex {
     const auto row = rows_.find(prefix);
     CHECK(row != rows_.end() && row->second.erase(key) == 1);
     if (!row->second.empty()) return;
-    const size_t length = prefix.size();
+    const auto length = lengths_.find(prefix.size());
     rows_.erase(row);
     if (rows_.size() < rows_.capacity() / kSparseFactor) rows_.rehash(0);
-    if (--lengths_[length] == 0) lengths_.erase(length);
+    if (--length->second == 0) lengths_.erase(length);
   }
 
   bool empty() const { return rows_.empty(); }
@@ -65,7 +69,7 @@ class PrefixIndex {
   static constexpr size_t kSparseFactor = 16;
 
   absl::flat_hash_map<std::string, Row, NameHash, std::equal_to<>> rows_;  // never iterated
-  std::map<size_t, size_t> lengths_;  // how many prefixes have each
+  absl::btree_map<size_t, size_t> lengths_;  // how many prefixes have each
 };
 
 // Glob patterns by the literal text that they begin with. A pattern and its value must stay in place until Remove.

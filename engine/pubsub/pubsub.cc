@@ -61,13 +61,13 @@ bool PubSub::Unsubscribe(ChannelKind kind, std::string_view name, Session& sessi
   Subscriptions::Names& names = NamesOf(*session.subscriptions, kind);
   const auto at = names.find(name);
   if (at == names.end()) return false;
-  const NameList ended = {{kind, *at}};
+  const auto removed = names.extract(at);  // `name` may be a view of it
+  const auto here = static_cast<uint32_t>(executor_.Current());
   session.subscriptions->bytes -= SubscriptionBytes(kind, name);
-  names.erase(at);
-  Here().Remove(kind, ended[0].second, *session.handle);
-  wants_.CountSubscription(session, kind, ended[0].second, -1);
-  if (Here().subscriptions() == 0) TellInterest(false);
-  Forget(ended);
+  registries_[here]->Remove(kind, name, *session.handle);
+  wants_.CountSubscription(session, kind, name, -1);
+  if (registries_[here]->subscriptions() == 0) TellInterest(false);
+  DirectoryOf(kind, name).Remove(kind, name, here);
   return true;
 }
 

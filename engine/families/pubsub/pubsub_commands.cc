@@ -4,6 +4,7 @@
 #include "engine/families/reach.h"
 #include "engine/pubsub/pubsub.h"
 
+#include <algorithm>
 #include <optional>
 #include <set>
 #include <string>
@@ -65,16 +66,18 @@ void Listen(CommandContext& c, std::string_view verb, ChannelKind kind) {
 
 void StopListening(CommandContext& c, std::string_view verb, ChannelKind kind) {
   if (!Reachable(c)) return;
-  std::vector<std::string> names(c.words.begin() + 1, c.words.end());
-  if (names.empty() && c.session.subscriptions != nullptr) {
-    const Subscriptions::Names& all = NamesOf(*c.session.subscriptions, kind);
-    names.assign(all.begin(), all.end());
-  }
-  for (const std::string& name : names) {
+  const auto stop = [&](std::string_view name) {
     c.node.pubsub().Unsubscribe(kind, name, c.session);
     Confirm(c, verb, name, kind);
+  };
+  if (c.count() > 1) {
+    std::ranges::for_each(c.words.subspan(1), stop);
+  } else if (c.session.subscriptions == nullptr ||
+             NamesOf(*c.session.subscriptions, kind).empty()) {
+    Confirm(c, verb, std::nullopt, kind);
+  } else {
+    std::ranges::for_each(auto(NamesOf(*c.session.subscriptions, kind)), stop);  // a copy
   }
-  if (names.empty()) Confirm(c, verb, std::nullopt, kind);
   AdoptClass(c.session);
 }
 
