@@ -107,3 +107,14 @@ class SynchronousShard(SingleShardCase):
         for other in (witness, replica):
             other.process.send_signal(signal.SIGCONT)
         self.assertEqual([parse(wire.read_raw()) for wire in wires], [6] * CLIENTS)
+
+    def test_commands_that_an_endpoint_forwards_together_get_their_own_replies(self) -> None:
+        primary, _, witness = self.shard({"cluster-node-timeout": "15000"})
+        port = int(witness.ask("CONFIG", "GET", "endpoint-port")[1])
+        wires = [Wire((HOST, port)) for _ in range(CLIENTS)]
+        for wire in wires:
+            self.addCleanup(wire.close)
+            self.assertIsNone(wire.run("GET", "none"))
+        self.assertEqual(ask_together(primary, wires, [["INCRBY", f"key{index}", index] for index in range(CLIENTS)]), list(range(CLIENTS)))
+        self.assertEqual(ask_together(primary, wires, [["DEL", f"key{index * 2}"] for index in range(CLIENTS)]),
+                         [int(index * 2 < CLIENTS) for index in range(CLIENTS)])

@@ -8,7 +8,6 @@
 
 #include "engine/command/command.h"
 #include "engine/keyspace/db.h"
-#include "engine/structs/prefetch.h"
 
 namespace norn {
 
@@ -28,14 +27,10 @@ class KeysAhead {
     return key;
   }
 
-  // Prefetches the heads of the next keys' values that lie outside their entries.
-  void PrefetchValues() {
+  // Prefetches what erasing the next keys reads.
+  void PrefetchErasures() {
     for (size_t i = next_ + kAhead / 2; i < begun_; ++i) PrefetchEntry(i);
-    for (size_t i = next_; i < begun_; ++i) {
-      const EntryRef found = c_.DbFor(At(i)).Peek(At(i));
-      if (found && found->encoding() == Encoding::kOutside) Prefetch(found->value().block());
-      if (found && found->encoding() == Encoding::kObject) Prefetch(found->object());
-    }
+    for (size_t i = next_; i < begun_; ++i) c_.DbFor(At(i)).PrefetchErase(At(i));
   }
 
   static constexpr size_t kAhead = 16;

@@ -11,6 +11,7 @@
 #include "engine/keyspace/deleted_string.h"
 #include "engine/keyspace/keyspace.h"
 #include "engine/keyspace/value_views.h"
+#include "engine/structs/prefetch.h"
 
 namespace norn {
 namespace {
@@ -45,6 +46,17 @@ EntryRef Db::FindAny(const Key& key) const { return const_cast<Db*>(this)->Use(P
 EntryRef Db::Peek(const Key& key) const {
   const EntryTables::Found found = contents_.tables.Find(key);
   return EntryRef(found.item, found.at);
+}
+
+void Db::PrefetchErase(const Key& key) const {
+  const EntryRef found = Peek(key);
+  if (!found) return;
+  if (found->encoding() == Encoding::kOutside) Prefetch(found->value().block());
+  if (found->encoding() == Encoding::kObject) Prefetch(found->object());
+  keyspace_->PrefetchObservers();
+  contents_.pool.PrefetchFree(found.entry_, found->SizeBytes());
+  Prefetch(&contents_.outside_bytes);
+  Prefetch(&contents_.cold_store);
 }
 
 EntryRef Db::FindByHash(SlotId slot, uint64_t hash) const {

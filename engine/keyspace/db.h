@@ -93,6 +93,8 @@ class Db {
   // What Load will read and write, for a key that is new.
   void PrefetchRoom(const Key& key) const { contents_.tables.PrefetchRoom(key); }
   void PrefetchEntry(const Key& key) const { contents_.tables.PrefetchItem(key); }
+  // A further step for a key that will be erased: the head of its value, and the counters and lists that its removal reads.
+  void PrefetchErase(const Key& key) const;
 
   // ---- strings ----
   // Stores `value` (as an integer when canonical), replacing whatever was there; resets or keeps the deadline. In place

@@ -12,6 +12,7 @@
 #include "engine/base/check.h"
 #include "engine/base/sanitizer.h"
 #include "engine/structs/block_mover.h"
+#include "engine/structs/prefetch.h"
 
 #ifdef NORN_ASAN
 #include <sanitizer/asan_interface.h>
@@ -233,6 +234,15 @@ void EntryPool::Free(void* cell, size_t bytes) {
     if (cell == nullptr) return;
   }
   ReturnCell(cell, bytes);
+}
+
+void EntryPool::PrefetchFree(void* cell, size_t bytes) const {
+  Prefetch(&used_bytes_);
+  Prefetch(&live_);
+  Prefetch(&mixed_);
+  if (bytes > kCellBytesMax) return;
+  Prefetch(SlabOf(cell));
+  Prefetch(&mixed_classes_[RoundUp(bytes) / 8 - 1]);
 }
 
 void EntryPool::ReturnCell(void* cell, size_t bytes) {

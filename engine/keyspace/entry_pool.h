@@ -57,6 +57,8 @@ class EntryPool {
   void* Allocate(size_t bytes);
   // Requires the `bytes` of Allocate, up to RoundUp.
   void Free(void* cell, size_t bytes);
+  // Prefetches what Free reads.
+  void PrefetchFree(void* cell, size_t bytes) const;
 
   // Live allocations, rounded up; slabs' unused rest not counted.
   uint64_t UsedBytes() const { return used_bytes_; }

@@ -35,6 +35,7 @@
 #include "engine/keyspace/string_lender.h"
 #include "engine/keyspace/tracking.h"
 #include "engine/keyspace/watch.h"
+#include "engine/structs/prefetch.h"
 
 namespace norn {
 
@@ -152,6 +153,13 @@ class Keyspace {
     tracking_.Changed(key);
     waits_.Touch(db, key);
     if (__builtin_expect(change_listener_ != nullptr, 0)) change_listener_->KeyChanged(db, key);
+  }
+  // Prefetches the tables that a change of a key must ask: the members from watch_ to held_.
+  void PrefetchObservers() const {
+    constexpr size_t kCacheLineBytes = 64;
+    const auto* const end = reinterpret_cast<const char*>(&held_ + 1);
+    for (auto* at = reinterpret_cast<const char*>(&watch_); at < end; at += kCacheLineBytes)
+      Prefetch(at);
   }
   void NoteDbChange(DbIndex db) {
     if (change_listener_ != nullptr) change_listener_->DbChanged(db);

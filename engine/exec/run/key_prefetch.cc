@@ -21,6 +21,11 @@ bool NamesElement(const CommandRef& command) {
          command.spec->first_key == 1 && command.word_count > 2;
 }
 
+// A guessed key (net/endpoint/likely_keys.h) has no row.
+bool ErasesKey(const CommandRef& command) {
+  return command.spec != nullptr && command.spec->Has(kOnlyDeletes) && command.spec->first_key == 1;
+}
+
 // Guesses which element the command will look up: the argument behind the key, or behind a score. A
 // wrong guess costs a hash.
 std::string_view ElementName(const CommandRef& command) {
@@ -70,6 +75,7 @@ void PrefetchKeys(const CommandRef* commands, size_t count, ExecutorState& state
   size_t found = 0;
   const KeyspaceView view = state.view();
   bool repeats_key = false;
+  bool deletes = false;
   for (size_t i = 0; i < count && found < kTargetsMax; ++i) {
     if (!commands[i].has_first_key_hash || commands[i].reads_copy) continue;
     // Pipelines often repeat a key, which needs only one prefetch.
@@ -77,6 +83,7 @@ void PrefetchKeys(const CommandRef* commands, size_t count, ExecutorState& state
       repeats_key |= NamesElement(commands[i]);
       continue;
     }
+    deletes |= ErasesKey(commands[i]);
     room[found++] = {&view.DbFor(commands[i].FirstKey(), db), &commands[i]};
   }
   const std::span<const Target> targets(room.data(), found);
@@ -85,6 +92,12 @@ void PrefetchKeys(const CommandRef* commands, size_t count, ExecutorState& state
   }
   for (const auto& [in, command] : targets) in->PrefetchBucket(command->FirstKey());
   for (const auto& [in, command] : targets) in->PrefetchEntry(command->FirstKey());
+  if (deletes) {
+    for (const auto& [in, command] : targets) {
+      if (!ErasesKey(*command)) continue;
+      in->PrefetchErase({command->words[1], command->first_key_hash, command->first_key_slot});
+    }
+  }
   if (repeats_key) PrefetchElements(commands, count, view, db);
 }
 

@@ -26,7 +26,7 @@ void Delete(CommandContext& c) {
   int64_t deleted = 0;
   KeysAhead keys(c, 1, 1);
   for (size_t i = 1; i < c.count(); ++i) {
-    if (i % KeysAhead::kAhead == 1 && i + 1 < c.count()) keys.PrefetchValues();
+    if (i % KeysAhead::kAhead == 1 && i + 1 < c.count()) keys.PrefetchErasures();
     const Key key = keys.Next();
     if (!c.DbFor(key).Erase(key, c.moment)) continue;
     ++deleted;
