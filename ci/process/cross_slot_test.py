@@ -45,6 +45,17 @@ class CrossSlot(EndpointCase):
                 wire.run("ZUNIONSTORE", "sum", "1", "void")
                 self.assertEqual(counts(server), [102, 0, 0])
 
+    def test_keys_may_repeat_and_be_of_any_length(self):
+        server = self.node(flags=ALONE)
+        for size in (0, 1, 61, 62, 1000):
+            one, same_slot, other = "{a}" + "k" * size, "{a}z", "{b}" + "k" * size
+            for keys, is_counted in (([one, one], 0), ([one, one, same_slot, one], 0), ([one, one, other], 1), ([one, same_slot, other], 1),
+                                     ([same_slot, one, other], 1), (["", "", one], 1)):
+                server.ask("CONFIG", "RESETSTAT")
+                server.ask("EXISTS", *keys)
+                server.ask("EVAL", "for _, key in ipairs(ARGV) do redis.call('get', key) end", "0", *keys)
+                self.assertEqual(counts(server), [is_counted, 0, is_counted], keys)
+
     def test_a_single_shard_counts_too_and_its_replica_does_not(self):
         primary, replica = (self.member({"cluster-single-shard": "yes"}) for _ in range(2))
         self.form([primary], [(replica, primary)])

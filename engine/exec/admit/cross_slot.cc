@@ -10,9 +10,17 @@ namespace norn {
 
 void SlotSpread::AddKey(std::string_view key) {
   if (has_several_) return;
+  if (first_key_bytes_) {
+    const std::string_view first(first_key_.data(), *first_key_bytes_);
+    if (key == first) return;
+    if (!first_slot_) first_slot_ = KeySlot(first);
+  } else if (!first_slot_ && key.size() <= kCopiedBytesMax) {
+    first_key_bytes_ = key.copy(first_key_.data(), key.size());
+    return;
+  }
   const SlotId slot = KeySlot(key);
-  has_several_ = first_.value_or(slot) != slot;
-  first_ = slot;
+  has_several_ = first_slot_.value_or(slot) != slot;
+  first_slot_ = slot;
 }
 
 void SlotSpread::Add(const CommandSpec& spec, std::span<const std::string_view> words) {

@@ -2,6 +2,8 @@
 // Where no slot rules apply, finds the commands, transactions and scripts whose keys lie in several slots. A cluster of several shards
 // would refuse them, so INFO counts them for operators who plan to move to one. Never parks.
 
+#include <array>
+#include <cstddef>
 #include <optional>
 #include <span>
 #include <string_view>
@@ -22,7 +24,12 @@ class SlotSpread {
   void Add(const CommandSpec& spec, std::span<const std::string_view> words);
   void AddKey(std::string_view key);
 
-  std::optional<SlotId> first_;
+  // Scripts and transactions often repeat one key, so a short first key is copied, and its slot is computed only when another key follows.
+  static constexpr size_t kCopiedBytesMax = 64;
+
+  std::array<char, kCopiedBytesMax> first_key_;
+  std::optional<size_t> first_key_bytes_;
+  std::optional<SlotId> first_slot_;
   bool has_several_ = false;
 };
 
