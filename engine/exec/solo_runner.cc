@@ -272,7 +272,7 @@ void SoloRunner::RunScript(CommandRef command, std::span<const RawCommand> behin
     std::vector<uint32_t> partitions =
         debugs ? EveryPartition(state_.shard_count) : call->Partitions(state_);
     LockSet locks(state_.env.executor(), state_.partitions);
-    if (call->NeedsLock(state_)) locks.AllowGrowth(runner_.wall());
+    if (call->NeedsLock(state_)) locks.AllowGrowth(state_.env.clock().Wall());
     if (!Lock(command, partitions, locks, session, reply)) return;
     if (partitions.size() > 1) ++state_.stats.multi_shard_commands;
     CommandGroup group(state_, runner_, locks, partitions, session);

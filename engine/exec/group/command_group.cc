@@ -186,7 +186,8 @@ BusyWith CommandGroup::Grow(std::span<const uint32_t> wanted, bool refusable,
     partitions_.insert(at, partition);
   }
   options().locked = partitions_;
-  runner_.RestartClock();
+  CHECK(runner_.stopped_.has_value());
+  runner_.time_.Lap();  // U1 of run/runner.h; the wall clock stands still in a script
   return busy;
 }
 

@@ -242,17 +242,21 @@ class TimeBase {
  public:
   explicit TimeBase(env::Clock& clock) : clock_(&clock) {}
 
-  // Reads both clocks anew. Required before the first Lap.
+  // Reads both clocks anew.
   void Restart() {
+    Expire();
+    Read();
+  }
+  // As Restart, but leaves the reading to the first use of the time.
+  void Expire() {
     estimated_ = 0;
-    last_ = clock_->Now();
-    const WallTime wall = clock_->Wall();
-    offset_ns_ = wall.us * 1000 - last_.ns;
+    is_expired_ = true;
   }
   // Reads the monotonic clock; returns what passed since the last reading.
   Duration Lap() {
+    const Instant before = instant();
     const Instant now = clock_->Now();
-    const Duration passed = now - last_;
+    const Duration passed = now - before;
     last_ = now;
     if (estimated_ == 0) return passed;
     const Duration rest = std::max(passed - estimate_ * estimated_, Duration());
@@ -266,19 +270,32 @@ class TimeBase {
     ++estimated_;
     return estimate_;
   }
-  Instant instant() const { return last_; }
-  WallTime wall() const { return WallTime{(last_.ns + offset_ns_) / 1000}; }
+  Instant instant() const {
+    if (is_expired_) [[unlikely]]
+      Read();
+    return last_;
+  }
+  WallTime wall() const {
+    const Instant now = instant();
+    return WallTime{(now.ns + offset_ns_) / 1000};
+  }
 
  private:
   static constexpr int kEstimatedLapsMax = 7;
   static constexpr Duration kEstimateMax = Duration::Nanos(500);
 
-  env::Clock* clock_;
-  Instant last_;
-  Duration estimate_;
-  int estimated_ = 0;  // laps since the last reading
+  [[gnu::noinline]] void Read() const {
+    is_expired_ = false;
+    last_ = clock_->Now();
+    offset_ns_ = clock_->Wall().us * 1000 - last_.ns;
+  }
 
-  int64_t offset_ns_ = 0;  // unix time minus monotonic time
+  env::Clock* clock_;
+  mutable Instant last_;
+  mutable int64_t offset_ns_ = 0;  // unix time minus monotonic time
+  mutable bool is_expired_ = true;
+  int estimated_ = 0;  // laps since the last reading
+  Duration estimate_;
 };
 
 }  // namespace norn

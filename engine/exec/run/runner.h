@@ -107,11 +107,11 @@ class Runner final : private ReplyPace, public EvictionHost {
   // has found the read outdated.
   bool RunLocked(const CommandRef& command, const RunOptions& options, Session& session,
                  ReplyWriter& reply);
-  // Reads the clock, calls `work`, and sends the effects of `work` to the journal. For any use of
-  // the runner other than RunLocked.
+  // Calls `work`, and sends its effects to the journal. Reads the clock if `work` uses the time before
+  // it restarts the clock itself. For any use of the runner other than RunLocked.
   template <typename Work>
   void Perform(Work work) {
-    RestartClock();
+    time_.Expire();  // U1
     work();
     Settle();
   }
