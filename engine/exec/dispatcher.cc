@@ -324,7 +324,8 @@ void Dispatcher::RunAdmitted(const CommandRef& command, Session& session, ReplyW
     }
     if (spec.Has(kBlocking)) return RunAckWait(command, session, runner_, reply, *sink_);
     runner_.Run(command, session, reply);
-    clock_is_fresh_ = spec.Has(kFast) && !IsMuch(reply.out()) && !spec.Has(kResetsClient);
+    clock_is_fresh_ =
+        spec.Has(kFast) && !ShouldDrain(reply.out(), state_.budget) && !spec.Has(kResetsClient);
     reply.set_resp(session.resp);
     if (spec.Has(kResetsClient)) durability_change_ = Durability::kDefault;
     return;
@@ -334,7 +335,10 @@ void Dispatcher::RunAdmitted(const CommandRef& command, Session& session, ReplyW
       (spec.Has(kAsksCluster) && state_.slot_rules)) {
     return solo_.RunWithOwnLocks(command, session, reply);
   }
-  if (copies_.ServeMget(command, session, reply)) return;
+  if (copies_.ServeMget(command, session, reply)) {
+    clock_is_fresh_ = !ShouldDrain(reply.out(), state_.budget);
+    return;
+  }
   const auto run = [&] { solo_.RunWithLocks(command, session, reply); };
   if (!HasLongPayload(spec, command.Words())) return run();
   RunWithLongPayload(command, session, state_, *sink_, runner_.permit(), run);

@@ -7,6 +7,13 @@
 #include "engine/exec/admit/simple_keys.h"
 
 namespace norn {
+namespace {
+
+bool CountsCallsOf(const Session& session, const ExecutorState& state) {
+  return !state.slot_rules && !session.from_primary;
+}
+
+}  // namespace
 
 void SlotSpread::AddKey(std::string_view key) {
   if (has_several_) return;
@@ -37,7 +44,7 @@ void SlotSpread::Add(const CommandSpec& spec, std::span<const std::string_view> 
 
 [[gnu::noinline]] bool SlotSpread::AddCall(const CommandRef& command, const Session& session,
                                            const ExecutorState& state) {
-  if (state.slot_rules || session.from_primary) return false;
+  if (!CountsCallsOf(session, state)) return false;
   Add(*command.spec, command.Words());
   if (!command.spec->Has(kRunsMulti)) return has_several_;
   std::vector<std::string_view> words;
@@ -46,6 +53,13 @@ void SlotSpread::Add(const CommandSpec& spec, std::span<const std::string_view> 
     words.assign(queued.words.begin(), queued.words.end());
     Add(*queued.spec, words);
   }
+  return has_several_;
+}
+
+bool SlotSpread::AddKeys(std::span<const std::string_view> keys, const Session& session,
+                         const ExecutorState& state) {
+  if (!CountsCallsOf(session, state)) return false;
+  for (const std::string_view key : keys) AddKey(key);
   return has_several_;
 }
 

@@ -19,6 +19,9 @@ class SlotSpread {
   // Adds the keys and shard channels of the command, and for EXEC those of its transaction. Returns whether several slots were found so
   // far. Adds nothing under slot rules, nor from a primary or the AOF, whose commands were counted where a client sent them.
   bool AddCall(const CommandRef& command, const Session& session, const ExecutorState& state);
+  // As AddCall, for the declared keys of a script.
+  bool AddKeys(std::span<const std::string_view> keys, const Session& session,
+               const ExecutorState& state);
 
  private:
   void Add(const CommandSpec& spec, std::span<const std::string_view> words);

@@ -762,7 +762,7 @@ bool ScriptCall::Run(CommandGroup& group, Session& session, ExecutorState& state
       ++memory_retries_;
       return begin_again();
     }
-    if (run.spread.AddCall(command_, session, state)) CountCrossSlot(spec, state);
+    if (run.spread.AddKeys(input.keys, session, state)) CountCrossSlot(spec, state);
     // A script without declared keys counts for the slot that it has used, if it used only one.
     if (!counted.has_slot() && run.slots().size() == 1) counted.slot = run.slots()[0].value;
   } catch (const Fenced& fenced) {
