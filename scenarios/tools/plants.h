@@ -58,7 +58,7 @@ inline constexpr std::array<PlantStory, kPlants.size()> kPlantStories = {{
     {"spread-value-wins", "scenarios/production/shared_state.toml", "options_hold"},
     {"spread-not-stored", "scenarios/production/shared_state.toml", "options_hold"},
     {"spread-serves-behind", "scenarios/production/shared_state.toml", "options_hold"},
-    {"spread-early-reply", "scenarios/production/shared_state.toml", "options_hold", 2},
+    {"spread-early-reply", "scenarios/production/shared_state.toml", "options_hold"},
     {"forget-outvotes", "scenarios/sync/sync_voters.toml", "one_writer or replies_true"},
     {"empty-primary-leads", "scenarios/production/empty_primaries.toml", "replies_true"},
     {"hasty-tables", "scenarios/regress/hasty-tables.heal_quorum.toml", "slots_served", 11},
