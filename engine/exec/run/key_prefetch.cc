@@ -21,7 +21,8 @@ bool NamesElement(const CommandRef& command) {
          command.spec->first_key == 1 && command.word_count > 2;
 }
 
-// A guessed key (net/endpoint/likely_keys.h) has no row.
+// Tells whether the command erases its first key. A command that is only guessed from its bytes has
+// no `spec`.
 bool ErasesKey(const CommandRef& command) {
   return command.spec != nullptr && command.spec->Has(kOnlyDeletes) && command.spec->first_key == 1;
 }
